@@ -30,6 +30,15 @@ public sealed class PartitionCopyTests
     }
 
     [Fact]
+    public void A_batch_far_beyond_the_high_watermark_stops_the_copy_until_the_source_sends_a_valid_one()
+    {
+        Fetch(Batches.At(10 + (1L << 35)), end: 20, nowMs: 0);
+        Assert.Equal((StopKind.InvalidBatch, 10), (_copy.StopCause, _copy.FetchOffset.Value));
+        Fetch(Batches.At(10), end: 20, nowMs: 0);
+        Assert.Equal((null, 11), (_copy.StopCause, _copy.FetchOffset.Value));
+    }
+
+    [Fact]
     public void Only_reaching_an_end_offset_of_the_source_advances_the_last_sync_time()
     {
         Fetch(Batches.At(11), end: 14, nowMs: 500);

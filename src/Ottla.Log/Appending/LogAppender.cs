@@ -197,10 +197,15 @@ internal static class LogAppender
 
         // A follower keeps the offsets and the epoch that its leader assigned.
         var isFollower = origin == AppendOrigin.Replication;
-        var baseOffset = isFollower ? FirstOffsetOf(header, staged.NextOffset) : staged.NextOffset;
+        var baseOffset = origin switch
+        {
+            AppendOrigin.Replication => FirstOffsetOf(header, staged.NextOffset),
+            AppendOrigin.Import => Math.Max(header.BaseOffset.Value, staged.NextOffset),
+            _ => staged.NextOffset,
+        };
 
-        // Only a follower's batch can skip offsets. Record that the log has gaps, so that they are not mistaken for
-        // damage.
+        // Only a follower's batch or an imported one can skip offsets. Record that the log has gaps, so that they are
+        // not mistaken for damage.
         if (baseOffset > staged.NextOffset)
             log.Integrity.PersistHasOffsetGaps();
         var lastOffset = isFollower ? header.LastOffset.Value : baseOffset + header.LastOffsetDelta;

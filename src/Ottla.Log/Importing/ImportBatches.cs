@@ -52,7 +52,18 @@ internal static class ImportBatches
     /// Creates a batch without records that fills an offset gap of the source, such as compaction leaves, so that later
     /// records keep their offsets.
     /// </summary>
-    public static byte[] CreateGapBatch(int offsetCount, LeaderEpoch sourceEpoch)
+    public static byte[] CreateGapBatch(int offsetCount, LeaderEpoch sourceEpoch) =>
+        CreateEmptyBatch(offsetCount, GapHeader.BaseTimestamp, sourceEpoch);
+
+    /// <summary>Creates a batch of one offset, in the form that compaction leaves when it removes the record.</summary>
+    public static byte[] CreateEmptiedBatch(Offset offset, LeaderEpoch sourceEpoch)
+    {
+        var batch = CreateEmptyBatch(offsetCount: 1, BatchHeader.NoTimestamp, sourceEpoch);
+        BatchHeader.SetBaseOffset(batch, offset);
+        return batch;
+    }
+
+    private static byte[] CreateEmptyBatch(int offsetCount, long baseTimestamp, LeaderEpoch sourceEpoch)
     {
         Invariant.That(offsetCount > 0);
         var batch = new byte[BatchHeader.Size];
@@ -62,7 +73,7 @@ internal static class ImportBatches
         );
         batch[BatchHeader.MagicPosition] = BatchHeader.MagicLatest;
         BinaryPrimitives.WriteInt32BigEndian(batch.AsSpan(BatchHeader.LastOffsetDeltaPosition), offsetCount - 1);
-        BinaryPrimitives.WriteInt64BigEndian(batch.AsSpan(BatchHeader.BaseTimestampPosition), GapHeader.BaseTimestamp);
+        BinaryPrimitives.WriteInt64BigEndian(batch.AsSpan(BatchHeader.BaseTimestampPosition), baseTimestamp);
         BinaryPrimitives.WriteInt64BigEndian(batch.AsSpan(BatchHeader.MaxTimestampPosition), BatchHeader.NoTimestamp);
         BinaryPrimitives.WriteInt64BigEndian(batch.AsSpan(BatchHeader.ProducerIdPosition), ProducerId.None.Value);
         BinaryPrimitives.WriteInt16BigEndian(batch.AsSpan(BatchHeader.ProducerEpochPosition), BatchHeader.None);

@@ -8,11 +8,11 @@ namespace Ottla.Log.Importing;
 /// Turns batches of another cluster into batches that get the same offsets when they are appended at a log's end.
 /// </summary>
 /// <remarks>
-/// Mirroring and restores use it. It does no I/O. Every offset gap is filled with an empty batch: if the log ends at 10
+/// Mirroring and restores use it. It does no I/O. An offset gap is filled with an empty batch: if the log ends at 10
 /// and the next source batch starts at 15, an empty batch takes offsets 10 to 14. That way, crash recovery can still
-/// treat missing offsets as lost data, and followers can replicate an end offset beyond the last record. The plan
-/// borrows the source's batches and rewrites their headers.
-/// After an error, further calls do nothing and the plan must not be appended.
+/// treat missing offsets as lost data, and followers can replicate an end offset beyond the last record. Only a gap
+/// that would need too many segments is left open (<see cref="FilledOffsetsMax"/>). The plan borrows the source's
+/// batches and rewrites their headers. After an error, further calls do nothing and the plan must not be appended.
 /// </remarks>
 /// <param name="logEnd">The end offset of the log.</param>
 internal sealed class ImportPlan(Offset logEnd)
@@ -24,12 +24,15 @@ internal sealed class ImportPlan(Offset logEnd)
     public const int BatchBytesMax = 100 << 20;
 
     /// <summary>
-    /// How far one append may advance the log end offset. A segment spans at most 2^31 offsets, so this allows 4,096
-    /// new segments.
+    /// How far beyond the log's end one append fills large gaps. A segment spans at most 2^31 offsets, so this allows
+    /// 512 new segments, which is few enough for one fetch to pass.
     /// </summary>
-    public const long OffsetsMax = 1L << 43;
+    private const long FilledOffsetsMax = 1L << 40;
 
-    private readonly Offset _maxEndOffset = logEnd + OffsetsMax;
+    /// <summary>The highest offset to import. It leaves room for a batch and for later records to follow.</summary>
+    private const long OffsetMax = long.MaxValue - (1L << 40);
+
+    private readonly Offset _logEnd = logEnd;
 
     public List<PendingBatch> Batches { get; } = [];
 
@@ -68,11 +71,23 @@ internal sealed class ImportPlan(Offset logEnd)
     }
 
     /// <summary>Fills the offsets from <see cref="EndOffset"/> up to this one with empty batches.</summary>
+    /// <remarks>
+    /// A very large gap is left as compaction would leave it: its offsets are missing, except that an emptied batch
+    /// takes the last one. Followers, crash recovery and the scrubber accept missing offsets next to such a batch.
+    /// </remarks>
     /// <param name="sourceEpoch">The source cluster's leader epoch to store in the empty batches, or none.</param>
     public void PadTo(Offset offset, LeaderEpoch sourceEpoch)
     {
-        if (offset > _maxEndOffset)
-            FailAsTooFar(offset);
+        if (offset.Value > OffsetMax)
+            FailAsTooHigh(offset);
+
+        var needsSeveralBatches = offset - EndOffset > int.MaxValue;
+        if (Error == ErrorCode.None && needsSeveralBatches && offset - _logEnd > FilledOffsetsMax)
+        {
+            EndOffset = offset - 1;
+            AddToPlan(ImportBatches.CreateEmptiedBatch(EndOffset, sourceEpoch));
+        }
+
         // One batch spans at most int.MaxValue offsets, so a larger gap takes several.
         while (Error == ErrorCode.None && EndOffset < offset)
         {
@@ -153,8 +168,8 @@ internal sealed class ImportPlan(Offset logEnd)
                 ErrorCode.MessageTooLarge,
                 $"The batch at offset {baseOffset} has {header.SizeInBytes} bytes; the limit is {BatchBytesMax}."
             );
-        else if (baseOffset > _maxEndOffset)
-            FailAsTooFar(baseOffset);
+        else if (baseOffset.Value > OffsetMax)
+            FailAsTooHigh(baseOffset);
         return Error == ErrorCode.None;
     }
 
@@ -196,8 +211,8 @@ internal sealed class ImportPlan(Offset logEnd)
         EndOffset += header.LastOffsetDelta + 1L;
     }
 
-    private void FailAsTooFar(Offset offset) =>
-        Fail(ErrorCode.InvalidRequest, $"Offset {offset} is more than {OffsetsMax} beyond the end of the log.");
+    private void FailAsTooHigh(Offset offset) =>
+        Fail(ErrorCode.InvalidRequest, $"Offset {offset} is above the limit of {OffsetMax}.");
 
     private void Fail(ErrorCode error, string message)
     {

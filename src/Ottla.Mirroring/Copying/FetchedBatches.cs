@@ -8,12 +8,14 @@ namespace Ottla.Mirroring.Copying;
 /// The batches, without the incomplete one that can end a response. Invalid bytes are kept, so that the import reports
 /// them.
 /// </param>
+/// <param name="NextOffset">The offset after the highest batch, or the fetch offset if there is none.</param>
 /// <param name="LastEpoch">The source's leader epoch of the last batch.</param>
 /// <param name="HasMissingOffsets">
 /// Whether any offset between the fetch offset and the end of the last batch has no record, as after compaction.
 /// </param>
 internal readonly record struct FetchedBatches(
     ReadOnlyMemory<byte> Bytes,
+    Offset NextOffset,
     LeaderEpoch LastEpoch,
     bool HasMissingOffsets
 )
@@ -38,7 +40,7 @@ internal readonly record struct FetchedBatches(
         }
 
         var wholeBatches = reader.End == BatchesEnd.Incomplete ? records[..reader.Position] : records;
-        return new(wholeBatches, epoch, lacksRecords);
+        return new(wholeBatches, nextOffset, epoch, lacksRecords);
     }
 }
 

@@ -55,6 +55,13 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
     /// </summary>
     private const int ContactMsMax = 3_000;
 
+    /// <summary>
+    /// How far a response's batches may extend beyond its high watermark. Apache Kafka reads the high watermark first,
+    /// so it can be slightly behind. A batch beyond this margin has a corrupt base offset, which its CRC does not
+    /// cover.
+    /// </summary>
+    private const long OffsetsBeyondHighWatermarkMax = int.MaxValue;
+
     private const string Remedy =
         "The copy was kept. Delete the topic here to copy it again, or promote it with --force.";
 
@@ -150,6 +157,13 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
         }
 
         _sourceHighWatermark = response.HighWatermark;
+        var offsetsBeyondHighWatermark = response.Batches.NextOffset - response.HighWatermark;
+        if (!response.Batches.Bytes.IsEmpty && offsetsBeyondHighWatermark > OffsetsBeyondHighWatermarkMax)
+        {
+            StopAtCorruptOffset(response);
+            return null;
+        }
+
         _consecutiveEmptyResponses = IsEmptyBelowHighWatermark(response) ? _consecutiveEmptyResponses + 1 : 0;
         if (_skipTarget is { } target)
             return SkipTo(target, response);
@@ -392,6 +406,14 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
         NotCopyingReason =
             $"The source deleted the offsets {gap.From} to {gap.To - 1} before they were copied. To continue without them, "
             + "use --resume --force.";
+    }
+
+    private void StopAtCorruptOffset(in SourceResponse response)
+    {
+        StopCause = StopKind.InvalidBatch;
+        NotCopyingReason =
+            $"A batch after offset {FetchOffset} is damaged: it ends at offset {response.Batches.NextOffset}, "
+            + $"but the source's high watermark is {response.HighWatermark}.";
     }
 
     private void StopAfterTruncation(Offset offset)
