@@ -19,17 +19,18 @@ public sealed class ImportTests
 
     private static readonly TopicPartition _partition = new("t", 0);
 
-    [Fact, Long]
-    public async Task Gaps_offsets_and_producers_are_right_on_every_replica_after_kills()
+    [Theory, Long]
+    [InlineData(10_000_000_000, 1_000_000)]
+    [InlineData(10_000_000_000_000, 1L << 62)]
+    public async Task Gaps_offsets_and_producers_are_right_on_every_replica_after_kills(long far, long emptyAt)
     {
         await using var cluster = await TestCluster.Start(3);
         var import = await BeginImport(cluster, replicas: 3);
-        const long far = 10_000_000_000;
         await import.Append(
             [Chunk(At(5, 3, producer: 0), At(far, producer: 1)) with { Start = new(6), End = new(far + 5) }],
             default
         );
-        await import.Append([new(new("t", 1), Offset.Zero, default) { Start = new(1_000_000) }], default);
+        await import.Append([new(new("t", 1), Offset.Zero, default) { Start = new(emptyAt) }], default);
         await import.Finish(["t"], default);
         foreach (var broker in cluster.Kafka.Brokers)
             await broker.KillAsync();
@@ -41,23 +42,52 @@ public sealed class ImportTests
             await cluster.Kafka.Faults.MoveLeaderAsync("t", 1, broker.Id);
             Assert.Equal($"6=6 7=7 {far}={far}", await cluster.Read("t"));
             Assert.Equal($"6-{far + 5}", await cluster.Range("t"));
-            Assert.Equal("1000000-1000000", await cluster.Range("t", 1));
+            Assert.Equal($"{emptyAt}-{emptyAt}", await cluster.Range("t", 1));
         }
 
         Assert.Equal(far + 5, await cluster.Produce("t", At(0, producer: 1)));
     }
 
-    [Fact]
-    public async Task A_gap_at_a_roll_survives_a_kill_and_replay_brings_back_no_colliding_producer()
+    [Theory]
+    [InlineData(5_000_000_000)]
+    [InlineData(10_000_000_000_000)]
+    public async Task A_gap_at_a_roll_survives_a_kill_and_replay_brings_back_no_colliding_producer(long far)
     {
         await using var cluster = await TestCluster.Start();
         var import = await BeginImport(cluster);
-        await import.Append([Chunk(At(0), At(5_000_000_000, producer: 0))], default);
+        await import.Append([Chunk(At(0), At(far, producer: 0))], default);
         await import.Finish(["t"], default);
         await cluster.Kafka.Brokers[0].KillAsync();
         await cluster.Kafka.Brokers[0].StartAsync();
         await cluster.Produce("t", At(0, producer: 0));
-        Assert.Equal("0=0 5000000000=5000000000 5000000001=0", await cluster.Read("t"));
+        Assert.Equal($"0=0 {far}={far} {far + 1}=0", await cluster.Read("t"));
+    }
+
+    [Fact]
+    public async Task A_share_group_skips_the_gaps_of_an_import()
+    {
+        long[] offsets = [0, 3_000_000_000, 3_000_100_000, 100_000_000_000];
+        await using var cluster = await TestCluster.Start();
+        var import = await BeginImport(cluster);
+        await import.Append([Chunk([.. offsets.Select(offset => At(offset))])], default);
+        await import.Finish(["t"], default);
+        await using var worker = await StartWorker(cluster, "t");
+
+        List<long> delivered = [];
+        await TestWait.Until(
+            async () =>
+            {
+                foreach (var record in await worker.Poll(100))
+                {
+                    delivered.Add(record.Offset.Value);
+                    worker.Acknowledge(record, AcknowledgeType.Accept);
+                }
+
+                return delivered.Count;
+            },
+            count => count == offsets.Length
+        );
+        Assert.Equal(offsets, delivered);
     }
 
     [Fact]
@@ -164,25 +194,11 @@ public sealed class ImportTests
         var import = await BeginImport(cluster);
         await cluster.AlterConfig("t", DeadLetters.EnableConfig, "true");
         await cluster.Kafka.ProduceAsync("jobs", "bad");
-        await cluster.Admin.AlterConfigs(
-            new Dictionary<ConfigResource, IReadOnlyList<ConfigChange>>
-            {
-                [new(ConfigResourceType.Group, "g")] =
-                [
-                    new(DeadLetters.TopicConfig, ConfigOperation.Set, "t"),
-                    new("share.auto.offset.reset", ConfigOperation.Set, "earliest"),
-                ],
-            }
+        await using var worker = await StartWorker(
+            cluster,
+            "jobs",
+            new ConfigChange(DeadLetters.TopicConfig, ConfigOperation.Set, "t")
         );
-        var settings = new ClientSettings(
-            new Dictionary<string, string> { ["group.id"] = "g", ["share.acknowledgement.mode"] = "explicit" }
-        );
-        await using var worker = new ShareConsumer(
-            cluster.Admin.Calls.Options,
-            ShareConsumerOptions.From(settings),
-            TestCluster.Platform
-        );
-        worker.Subscribe(["jobs"]);
         worker.Acknowledge(
             (await TestWait.Until(() => worker.Poll(100).AsTask(), jobs => jobs.Count > 0))[0],
             AcknowledgeType.Reject
@@ -249,6 +265,35 @@ public sealed class ImportTests
         var failure = await Assert.ThrowsAsync<BrokerException>(() => call);
         Assert.True(expected == failure.Code, $"{failure.Code}: {failure.Message}");
         return failure;
+    }
+
+    /// <summary>Starts a member of a share group that reads the topic from its start.</summary>
+    private static async Task<ShareConsumer> StartWorker(
+        TestCluster cluster,
+        string topic,
+        params ConfigChange[] groupConfigs
+    )
+    {
+        await cluster.Admin.AlterConfigs(
+            new Dictionary<ConfigResource, IReadOnlyList<ConfigChange>>
+            {
+                [new(ConfigResourceType.Group, "g")] =
+                [
+                    .. groupConfigs,
+                    new("share.auto.offset.reset", ConfigOperation.Set, "earliest"),
+                ],
+            }
+        );
+        var settings = new ClientSettings(
+            new Dictionary<string, string> { ["group.id"] = "g", ["share.acknowledgement.mode"] = "explicit" }
+        );
+        var worker = new ShareConsumer(
+            cluster.Admin.Calls.Options,
+            ShareConsumerOptions.From(settings),
+            TestCluster.Platform
+        );
+        worker.Subscribe([topic]);
+        return worker;
     }
 
     private static ImportChunk Chunk(params byte[][] batches) =>

@@ -97,7 +97,7 @@ public sealed class InFlightRecordsTests
     public void Aborted_batches_and_a_huge_hole_are_completed_without_a_delivery()
     {
         var fixture = new InFlightFixture(new());
-        fixture.Log.AddRange([new(0, 1), new(2, 4, IsAborted: true), new(5, 5), new(5_000_000_000, 5_000_000_001)]);
+        fixture.Log.AddRange([new(0, 1), new(2, 4, IsSkipped: true), new(5, 5), new(5_000_000_000, 5_000_000_001)]);
         Assert.Equal("0-1x1 5-5x1", fixture.Acquire());
         fixture.Acknowledge(0, 1, Accept);
         fixture.Acknowledge(5, 5, Gap);

@@ -17,8 +17,10 @@ internal readonly record struct AcquireRequest(string Member, int MaxRecords, bo
 /// <summary>The offsets of one batch in the log.</summary>
 /// <param name="First">Its base offset.</param>
 /// <param name="Last">Its last offset.</param>
-/// <param name="IsAborted">It belongs to an aborted transaction, and the group reads only committed records.</param>
-internal readonly record struct BatchOffsets(long First, long Last, bool IsAborted = false);
+/// <param name="IsSkipped">
+/// It has nothing to deliver: it has no records, or it is aborted and the group reads only committed records.
+/// </param>
+internal readonly record struct BatchOffsets(long First, long Last, bool IsSkipped = false);
 
 // This part of a share partition's state machine chooses and locks the records for a ShareFetch (KIP-932). The caller
 // gets the offsets to read from NextRangeToRead, reads those batch headers from the log, and passes them to Acquire.
@@ -98,7 +100,7 @@ internal sealed partial class InFlightRecords
     }
 
     /// <summary>Locks available records in the batches that were read from <paramref name="from"/> on.</summary>
-    /// <returns>The acquired ranges in ascending order. There can be none if the batches were all aborted.</returns>
+    /// <returns>The acquired ranges in ascending order. There can be none if the batches were all skipped.</returns>
     public List<AcquiredRange> Acquire(
         in AcquireRequest request,
         long from,
@@ -123,7 +125,7 @@ internal sealed partial class InFlightRecords
             var holeSize = Math.Max(0, batch.First - offset);
             if (selection.Remaining <= holeSize)
                 break;
-            if (batch.IsAborted)
+            if (batch.IsSkipped)
                 ArchiveAvailable(offset, batch.Last);
             else if (!SelectFromBatch(ref selection, offset, batch.Last))
                 break;

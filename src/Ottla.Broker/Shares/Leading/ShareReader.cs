@@ -192,7 +192,9 @@ internal sealed class ShareReader(Partition partition, InFlightRecords records, 
         {
             // The offsets before a compressed message of magic 0 or 1 are not a hole, because it may contain them.
             var first = header.HidesFirstOffset ? nextOffset : header.BaseOffset.Value;
-            _batchOffsets.Add(new BatchOffsets(first, header.LastOffset.Value, IsAborted(header, aborted)));
+            // A batch without records can span billions of offsets, where it fills a gap in a restored or repaired log.
+            var isSkipped = header.RecordCount == 0 || IsAborted(header, aborted);
+            _batchOffsets.Add(new BatchOffsets(first, header.LastOffset.Value, isSkipped));
             nextOffset = header.NextOffset.Value;
         }
 
