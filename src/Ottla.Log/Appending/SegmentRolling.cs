@@ -18,14 +18,13 @@ internal static class SegmentRolling
         var active = log.ActiveSegment;
         var settings = log.Settings;
         var bytes = active.Bytes + (long)pendingBytes;
-        // An empty segment takes a batch of any size.
-        if (bytes + header.SizeInBytes > settings.SegmentBytes)
-            return bytes > 0;
-        // The indexes store offsets relative to the base offset, in 32 bits.
-        if (lastOffset - active.BaseOffset > int.MaxValue)
+        if (!RelativeOffset.Fits(lastOffset, active.BaseOffset))
             return true;
+        // An empty segment takes a batch of any size.
         if (bytes == 0)
             return false;
+        if (bytes + header.SizeInBytes > settings.SegmentBytes)
+            return true;
         if (active.GetOrLoadIndexes().IsFull(settings.SegmentIndexBytes))
             return true;
         var ageMs = ActiveSegmentAgeMs(log, active, header);

@@ -38,13 +38,11 @@ internal static class SegmentGroups
             bytes += segment.Bytes;
             offsetIndexBytes += segment.OffsetIndexBytes;
             timeIndexBytes += segment.TimeIndexBytes;
-            // Indexes store offsets as 32-bit distances from the base offset, which limits a group's offset span.
-            var offsetSpan = segment.NextBase - 1 - segments[first].BaseOffset;
             var exceedsLimits =
                 bytes > segmentBytesMax
                 || offsetIndexBytes > indexBytesMax
                 || timeIndexBytes > indexBytesMax
-                || offsetSpan > int.MaxValue;
+                || !RelativeOffset.Fits(segment.NextBase - 1, segments[first].BaseOffset);
             if (count > 0 && exceedsLimits)
                 break;
             count++;

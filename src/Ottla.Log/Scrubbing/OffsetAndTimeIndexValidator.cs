@@ -21,6 +21,7 @@ internal sealed class OffsetAndTimeIndexValidator(
     private long _lastEntryOffset = -1;
     private long _lastEntryTimestamp = BatchHeader.NoTimestamp;
     private long _maxBatchTimestamp = BatchHeader.NoTimestamp;
+    private long _offsetOfMaxTimestamp = -1;
     private bool _hasFoundMismatch;
 
     private long NextEntryOffset => baseOffset + BinaryPrimitives.ReadInt32BigEndian(_remainingOffsetEntries.Span);
@@ -38,11 +39,13 @@ internal sealed class OffsetAndTimeIndexValidator(
 
     /// <summary>
     /// Whether all entries were correct and none is left over. A closed segment's time index must also end with its
-    /// largest timestamp. Call it after the last batch.
+    /// largest timestamp, if that has a <see cref="RelativeOffset"/>. Call it after the last batch.
     /// </summary>
     public bool IsValid(long nextOffset, bool isClosed)
     {
-        var lacksLargestTimestamp = isClosed && _maxBatchTimestamp > 0 && _lastEntryTimestamp != _maxBatchTimestamp;
+        var needsLargestTimestamp =
+            isClosed && _maxBatchTimestamp > 0 && RelativeOffset.Fits(_offsetOfMaxTimestamp, baseOffset);
+        var lacksLargestTimestamp = needsLargestTimestamp && _lastEntryTimestamp != _maxBatchTimestamp;
         var hasEntriesBeyondEnd =
             !_remainingOffsetEntries.IsEmpty || !_remainingTimeEntries.IsEmpty || _lastEntryOffset >= nextOffset;
         return !_hasFoundMismatch && !lacksLargestTimestamp && !hasEntriesBeyondEnd;
@@ -73,7 +76,8 @@ internal sealed class OffsetAndTimeIndexValidator(
     /// </summary>
     private void CheckTimeEntries(in BatchHeader batch)
     {
-        _maxBatchTimestamp = Math.Max(_maxBatchTimestamp, batch.MaxTimestamp);
+        if (batch.MaxTimestamp > _maxBatchTimestamp)
+            (_maxBatchTimestamp, _offsetOfMaxTimestamp) = (batch.MaxTimestamp, batch.LastOffset.Value);
         while (!_remainingTimeEntries.IsEmpty && NextTimeEntryOffset <= batch.LastOffset.Value)
         {
             _lastEntryTimestamp = BinaryPrimitives.ReadInt64BigEndian(_remainingTimeEntries.Span);

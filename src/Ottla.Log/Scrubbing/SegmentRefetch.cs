@@ -246,8 +246,7 @@ internal sealed class SegmentRefetch : IDisposable
         var bytes = (long)segment.Bytes + _writeBuffer.WrittenCount;
         var bytesMax = Math.Max(_log.Settings.SegmentBytes, CurrentOriginal.Bytes);
         var isFull = bytes > 0 && bytes + batch.Length > bytesMax;
-        var overflowsRelativeOffset = lastOffset - segment.BaseOffset > int.MaxValue;
-        if (isFull || overflowsRelativeOffset)
+        if (isFull || !RelativeOffset.Fits(lastOffset, segment.BaseOffset))
             BeginSegment(baseOffset);
         _writeBuffer.Write(batch);
     }

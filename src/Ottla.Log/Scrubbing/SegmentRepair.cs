@@ -198,7 +198,11 @@ internal sealed class SegmentRepair : IDisposable
         var isProven = provesByDigest || _rangeCopies.All(IsCopyProven);
         if (needsProof && !isProven)
             return RepairOutcome.Unproven;
-        if (!FitsIntoSegment())
+        if (IntactBytes + CopiedBytes > int.MaxValue)
+            return RepairOutcome.Unproven;
+
+        // A refetch would split the segment. If no replica is healthy, an overflowed segment is the only repair.
+        if (needsProof && _rangeCopies.Any(OverflowsRelativeOffset))
             return RepairOutcome.Unproven;
 
         using var staged = new StagedSegment(_hosted, _log, _damagedSegment.BaseOffset);
@@ -243,14 +247,10 @@ internal sealed class SegmentRepair : IDisposable
     private bool HasSizeOfOriginal(RangeCopy copy) =>
         copy.CopiedBytes == copy.Range.Bytes && copy.Range.From >= _logStart && !copy.HasFillerBatches;
 
-    private bool FitsIntoSegment() =>
-        IntactBytes + CopiedBytes <= int.MaxValue && !_rangeCopies.Any(OverflowsRelativeOffset);
-
-    /// <summary>The indexes store offsets relative to the segment's base offset, in 32 bits.</summary>
     private bool OverflowsRelativeOffset(RangeCopy copy)
     {
         var lastCopiedOffset = Math.Min(copy.NextOffset, copy.Range.To) - 1;
-        return copy.CopiedBytes > 0 && lastCopiedOffset - _damagedSegment.BaseOffset > int.MaxValue;
+        return copy.CopiedBytes > 0 && !RelativeOffset.Fits(lastCopiedOffset, _damagedSegment.BaseOffset);
     }
 
     /// <summary>

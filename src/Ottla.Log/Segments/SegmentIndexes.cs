@@ -61,8 +61,8 @@ internal sealed class SegmentIndexes
             Create();
         else if (!TryLoad(segmentBytes))
             Rebuild(segmentBytes);
-        else if (Times.Last() is { } last)
-            _maxTimestamp = new MaxTimestampAndOffset(last.Timestamp, last.Offset);
+        else
+            LoadMaxTimestamp(segmentBytes);
         _segment.ExistingFiles |= SegmentParts.Indexes;
     }
 
@@ -83,14 +83,15 @@ internal sealed class SegmentIndexes
     }
 
     /// <summary>
-    /// Adds an offset index entry for a batch, and a time index entry for the largest timestamp so far.
+    /// Adds an offset index entry for a batch, and a time index entry for the largest timestamp so far. A batch beyond
+    /// the limit of a <see cref="RelativeOffset"/> gets neither.
     /// </summary>
     public void Append(long lastOffset, int position)
     {
+        if (!RelativeOffset.Fits(lastOffset, _segment.BaseOffset))
+            return;
         Offsets.Append(lastOffset, position);
-        var latest = MaxTimestamp;
-        if (latest.Timestamp >= 0)
-            Times.Append(latest.Timestamp, latest.Offset);
+        IndexMaxTimestamp();
     }
 
     /// <summary>
@@ -144,9 +145,7 @@ internal sealed class SegmentIndexes
     /// <summary>Indexes the largest timestamp, writes the buffered entries, and trims both files.</summary>
     public void Seal()
     {
-        var latest = MaxTimestamp;
-        if (latest.Timestamp >= 0)
-            Times.Append(latest.Timestamp, latest.Offset);
+        IndexMaxTimestamp();
         Offsets.File.WriteBufferAndTrim();
         Times.File.WriteBufferAndTrim();
     }
@@ -177,6 +176,36 @@ internal sealed class SegmentIndexes
     {
         _context.Handles.Close(_offsetsSlot);
         _context.Handles.Close(_timesSlot);
+    }
+
+    private void IndexMaxTimestamp()
+    {
+        var latest = MaxTimestamp;
+        if (latest.Timestamp >= 0 && RelativeOffset.Fits(latest.Offset, _segment.BaseOffset))
+            Times.Append(latest.Timestamp, latest.Offset);
+    }
+
+    /// <summary>
+    /// Takes the largest timestamp from the time index. If the segment may be overflowed, the batches after the last
+    /// offset index entry count too.
+    /// </summary>
+    private void LoadMaxTimestamp(int segmentBytes)
+    {
+        if (Times.Last() is { } last)
+            _maxTimestamp = new MaxTimestampAndOffset(last.Timestamp, last.Offset);
+        if (segmentBytes == 0 || RelativeOffset.Fits(_segment.End.NextOffset - 1, _segment.BaseOffset))
+            return;
+
+        using var lease = _segment.LeaseLogFile();
+        var lastIndexedPosition = Offsets.Last()?.Position ?? 0;
+        var scanner = new HeaderScanner(
+            lease.File,
+            lastIndexedPosition,
+            segmentBytes,
+            stackalloc byte[HeaderScanner.BufferBytes]
+        );
+        while (scanner.Next())
+            UpdateMaxTimestamp(scanner.Header.MaxTimestamp, scanner.Header.LastOffset.Value);
     }
 
     private bool TryLoad(int segmentBytes)

@@ -153,19 +153,28 @@ internal sealed class VerifyingScanner(
     private bool FollowsGap(in BatchHeader header) =>
         header.Magic == BatchHeader.MagicLatest && header.BaseOffset.Value > Math.Max(NextOffset, LogStart);
 
-    /// <summary>
-    /// Whether the batch follows the previous one, ends within the segment, and has relative offsets that fit into 32
-    /// bits.
-    /// </summary>
+    /// <summary>Whether the batch follows the previous one, and ends within the segment.</summary>
     private bool IsInRange(in BatchHeader header) =>
         header.BaseOffset.Value >= NextOffset
         && header.LastOffsetDelta >= 0
-        && header.BaseOffset.Value - _segmentBaseOffset <= int.MaxValue - header.LastOffsetDelta
-        && header.LastOffset.Value < end.NextOffset;
+        && header.BaseOffset.Value < end.NextOffset - header.LastOffsetDelta;
+
+    /// <summary>
+    /// Whether the batch lies beyond the limit of a <see cref="RelativeOffset"/>, although nothing else shows that the
+    /// segment is overflowed. Its base offset then counts as corrupt.
+    /// </summary>
+    private bool IsUnconfirmedOverflow(in BatchHeader header)
+    {
+        if (end.NextOffset != UnknownEndOffset || RelativeOffset.Fits(header.LastOffset.Value, _segmentBaseOffset))
+            return false;
+        var hasPreviousOverflowed = !RelativeOffset.Fits(NextOffset - 1, _segmentBaseOffset);
+        var hasSuccessorInOrder = Batch.Peek()?.BaseOffset >= header.NextOffset;
+        return !hasPreviousOverflowed && !hasSuccessorInOrder;
+    }
 
     private bool HasValidOffsets(in BatchHeader header)
     {
-        if (!IsInRange(header))
+        if (!IsInRange(header) || IsUnconfirmedOverflow(header))
             return false;
 
         return header.BaseOffset.Value == NextOffset || IsGapReal(header);
