@@ -78,6 +78,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} replicas on {{ $labels.instance }} have damage that is not repaired. Run ottla doctor."
+      - alert: OttlaCoordinatorLoadFailed
+        expr: ottla_coordinator_load_failed_partitions > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The coordinators on {{ $labels.instance }} cannot load {{ $value }} partitions. Run ottla doctor."
       # A node counts what it finds at startup before its first scrape, so increase() alone could miss it.
       - alert: OttlaDamageFound
         expr: >-

@@ -73,6 +73,9 @@ public sealed partial class GroupCoordinator(
     /// <summary>The node's memory limits for groups, members and offsets; null if there are none.</summary>
     internal StateLimits? StateLimits { get; init; }
 
+    /// <summary>The partitions that this node leads but cannot load.</summary>
+    internal IEnumerable<LoadFailure> LoadFailures => Shards.Select(host => host.LoadFailure).OfType<LoadFailure>();
+
     /// <summary>The shards in partition order, which keeps simulations deterministic.</summary>
     private IEnumerable<ShardHost<GroupShard>> Shards => _shards.OrderBy(static s => s.Key).Select(static s => s.Value);
 

@@ -254,9 +254,23 @@ public sealed class FailoverTests : IAsyncDisposable
             _fixture.Logged.Text,
             StringComparison.Ordinal
         );
-        Log.OnRead = null;
+        Assert.Equal([new(new("__consumer_offsets", 0), "sector 7 is gone", IsRetried: false)], First.LoadFailures);
+
+        var failuresDuringLoad = -1;
+        Log.OnRead = _ => failuresDuringLoad = First.LoadFailures.Count();
         await First.OnElected(0, new LeaderEpoch(2));
         Assert.Equal(5, await Committed(First, "g"));
+        Assert.Equal(0, failuresDuringLoad);
+    }
+
+    [Fact]
+    public async Task A_failed_load_is_no_longer_reported_once_the_partition_has_moved()
+    {
+        Log.OnRead = _ => throw new IOException("sector 7 is gone");
+        await First.OnElected(0, new LeaderEpoch(1));
+        Assert.Single(First.LoadFailures);
+        First.OnResigned(0);
+        Assert.Empty(First.LoadFailures);
     }
 
     [Fact]

@@ -1,5 +1,6 @@
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Configs;
+using Ottla.Broker.Coordination.Shards;
 using Ottla.Broker.Net;
 using Ottla.Broker.Repairing;
 using Ottla.Configuration.Changes;
@@ -38,6 +39,9 @@ internal sealed class DescribeConfigs(
     /// The background check of the logs, which reports damaged segments. Null on a controller listener.
     /// </summary>
     public ScrubService? Scrub { get; init; }
+
+    /// <summary>Returns the partitions that the coordinators cannot load. Null on a controller listener.</summary>
+    public Func<IEnumerable<LoadFailure>>? CoordinatorLoadFailures { get; init; }
 
     public ValueTask<DescribeConfigsResponse?> Handle(DescribeConfigsRequest request, RequestContext context)
     {
@@ -132,6 +136,7 @@ internal sealed class DescribeConfigs(
             .. healthAlerts,
             .. StatusEntry.Describe(HealthSettings.PauseName, health.RecentPause, configNames),
             .. damagedSegments,
+            .. CoordinatorLoadStatus.Describe(CoordinatorLoadFailures?.Invoke() ?? [], configNames),
         ];
     }
 

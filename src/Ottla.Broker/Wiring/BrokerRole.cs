@@ -73,6 +73,7 @@ internal sealed class BrokerRole
         Clients = activity.Clients;
         Add(new ImportFeature(node, Replication, Registry, scrub, Clients, activity.Service));
         Add(shares);
+        configs.CoordinatorLoadFailures = Add(new CoordinatorLoadFeature(groups, transactions, shares)).FindFailures;
         Add(new StreamsFeature(node, groups, Topics));
         var telemetry = node.Host.IsMeasured ? Add(new TelemetryFeature(node)) : null;
         // Added last, because it reports to the controller that an image has been applied.

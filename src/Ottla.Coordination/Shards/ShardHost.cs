@@ -176,6 +176,9 @@ internal sealed class ShardHost<TShard>
     /// <inheritdoc cref="ShardLoader.LoadTimeMs"/>
     public long? LoadTimeMs => _loader.LoadTimeMs;
 
+    /// <inheritdoc cref="ShardLoader.Failure"/>
+    public LoadFailure? LoadFailure => _loader.Failure;
+
     private bool HasQueuedWork => _queuedSteps.Count > 0 || _followUpSteps.Count > 0 || _partsAwaitingAppend.Count > 0;
 
     /// <summary>The Unix time, for timestamps in records.</summary>

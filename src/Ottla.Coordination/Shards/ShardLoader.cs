@@ -37,10 +37,15 @@ internal sealed class ShardLoader(
     private Offset _nextOffset;
     private long _startedMs;
     private long _loadTimeMs = -1;
+    private volatile LoadFailure? _failure;
 
     /// <summary>How long the last complete load took, or null before the first. Any thread.</summary>
     public long? LoadTimeMs => Volatile.Read(ref _loadTimeMs) is >= 0 and var ms ? ms : null;
-    private bool _hasLoggedPause;
+
+    /// <summary>
+    /// Why the last attempt has failed, or null. It remains during a retry, until the load is complete. Any thread.
+    /// </summary>
+    public LoadFailure? Failure => _failure;
 
     public LoadStatus Status { get; private set; }
 
@@ -70,7 +75,7 @@ internal sealed class ShardLoader(
     public void ReportComplete(IShard shard, long clockMs)
     {
         Invariant.That(Status == LoadStatus.Complete);
-        _hasLoggedPause = false;
+        _failure = null;
         Volatile.Write(ref _loadTimeMs, clockMs - _startedMs);
         if (RecordsRead > 0)
             ShardMessages.Loaded(logger, options.Topic, partition, shard.Summary, RecordsRead, _loadTimeMs);
@@ -104,7 +109,7 @@ internal sealed class ShardLoader(
         if (read.Error is ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch)
             return LoadStatus.Failed;
         if (read.Error == ErrorCode.KafkaStorageError)
-            return Pause("its log is missing or damaged, as ottla doctor shows");
+            return Pause("its log is missing or damaged");
         if (read.Error != ErrorCode.None)
             return Fail($"the partition returned {read.Error.ProtocolName()}");
         // Only the read that reaches the end of the log has a commit task.
@@ -131,15 +136,16 @@ internal sealed class ShardLoader(
 
     private LoadStatus Pause(string reason)
     {
-        if (!_hasLoggedPause)
+        if (_failure is null)
             ShardMessages.LoadPaused(logger, options.Topic, partition, options.KeysDescription, reason);
-        _hasLoggedPause = true;
+        _failure = new(new(options.Topic, partition), reason, IsRetried: true);
         return LoadStatus.Paused;
     }
 
     private LoadStatus Fail(string reason)
     {
         ShardMessages.LoadFailed(logger, options.Topic, partition, options.KeysDescription, reason);
+        _failure = new(new(options.Topic, partition), reason, IsRetried: false);
         return LoadStatus.Failed;
     }
 }

@@ -51,6 +51,9 @@ internal sealed class ShareCoordinator(
     /// <summary>WriteShareGroupState operations since the node started.</summary>
     public long Writes => Volatile.Read(ref _writes);
 
+    /// <summary>The partitions that this node leads but cannot load.</summary>
+    internal IEnumerable<LoadFailure> LoadFailures => Shards.Select(host => host.LoadFailure).OfType<LoadFailure>();
+
     /// <summary>The shards in partition order, which keeps simulation tests deterministic.</summary>
     private IEnumerable<ShardHost<ShareStateShard>> Shards =>
         _shards.OrderBy(static s => s.Key).Select(static s => s.Value);

@@ -81,6 +81,10 @@ internal sealed class TransactionCoordinator(
     /// <summary>How long it took to load each partition that this node now coordinates.</summary>
     internal IEnumerable<long> LoadTimesMs => _shardHosts.Values.Select(host => host.LoadTimeMs).OfType<long>();
 
+    /// <summary>The partitions that this node leads but cannot load.</summary>
+    internal IEnumerable<LoadFailure> LoadFailures =>
+        OrderedShardHosts.Select(host => host.LoadFailure).OfType<LoadFailure>();
+
     /// <summary>The shards in partition order, which keeps simulations deterministic.</summary>
     private IEnumerable<ShardHost<TransactionShard>> OrderedShardHosts =>
         _shardHosts.OrderBy(static s => s.Key).Select(static s => s.Value);

@@ -17,7 +17,7 @@ internal static class RuleCatalog
         rule switch
         {
             "voter-stalled" or "reassignment" or "broker-demoted" or "dead-letters" or "not-checked" => Harm.Risk,
-            "disk-slow" or "internal-topic-missing" or "mirror" => Harm.Stall,
+            "coordinator-load" or "disk-slow" or "internal-topic-missing" or "mirror" => Harm.Stall,
             _ => Harm.Loss,
         };
 

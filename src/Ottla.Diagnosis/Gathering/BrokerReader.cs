@@ -39,6 +39,8 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
         LimitSettings.NearName,
         LimitSettings.CappedName,
         CleanerStatus.WaitingName,
+        CoordinatorStatus.LoadFailedName,
+        CoordinatorStatus.LoadRetriedName,
         IgnoredConfig.StatusName,
         OwnConfig.HttpListenerName,
         OttlaOnlyConfigName,

@@ -77,8 +77,9 @@ internal sealed partial class BrokerRules(ClusterSnapshot cluster)
     }
 
     /// <summary>
-    /// Reports a broker's current and past log damage, the limits that it has reached or is near, and a wait after its
-    /// restart. Scrubbing is the broker's check of its logs for damage.
+    /// Reports a broker's current and past log damage, the limits that it has reached or is near, the partitions that
+    /// its coordinators cannot load, and a wait after its restart. Scrubbing is the broker's check of its logs for
+    /// damage.
     /// </summary>
     private IEnumerable<Finding> CheckBroker(BrokerSnapshot broker)
     {
@@ -90,6 +91,8 @@ internal sealed partial class BrokerRules(ClusterSnapshot cluster)
                 Subjects = SubjectsOfDamage(broker.Id, line),
             };
         foreach (var finding in LimitRules.Check(broker, cluster.Commands))
+            yield return finding;
+        foreach (var finding in CoordinatorRules.Check(broker, cluster.Commands))
             yield return finding;
         if (broker.Activity?.RestartWait is { } reason)
             yield return RestartWaitFinding(broker.Id, reason);

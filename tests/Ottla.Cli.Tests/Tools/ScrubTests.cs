@@ -75,11 +75,13 @@ public sealed class ScrubTests
             "run ottla scrub --bootstrap-server HOST:PORT --accept-loss --topics __consumer_offsets",
             "scrub"
         );
+        await Until(1, "The broker retries every second.", "doctor");
         await Until(1, "", "scrub", "--accept-loss");
         await Until(1, "", "scrub", "--topics", "orders", "__consumer_offsets");
         await Until(0, "has lost records", "scrub", "--accept-loss", "--topics", "__consumer_offsets");
         await Until(0, "orders", "consumer-groups", "--group", "first", "--describe");
         await Commit("second");
+        await Until(0, "", "doctor");
 
         Task Commit(string group) =>
             Until(

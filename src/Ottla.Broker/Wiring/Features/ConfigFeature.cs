@@ -1,5 +1,6 @@
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Configs;
+using Ottla.Broker.Coordination.Shards;
 using Ottla.Broker.Handlers;
 using Ottla.Broker.Net;
 using Ottla.Broker.Repairing;
@@ -23,12 +24,16 @@ internal sealed class ConfigFeature(NodeParts node, ControllerLink link) : Broke
     /// </summary>
     public ScrubService? Scrub { get; set; }
 
+    /// <summary>DescribeConfigs reports these too. Must be set before the endpoints are created.</summary>
+    public Func<IEnumerable<LoadFailure>>? CoordinatorLoadFailures { get; set; }
+
     public override IEnumerable<Endpoint> Endpoints() =>
         [
             Serve.With<DescribeConfigsRequest, DescribeConfigsResponse, DescribeConfigs>(
                 new(node.PublishedMetadata, node.DynamicSettings, node.Loggers, node.Limits, node.ClusterMember.Health)
                 {
                     Scrub = Scrub,
+                    CoordinatorLoadFailures = CoordinatorLoadFailures,
                 }
             ),
             Serve.With<AlterConfigsRequest, AlterConfigsResponse, AlterConfigsAtBroker>(new(link, _validator)),

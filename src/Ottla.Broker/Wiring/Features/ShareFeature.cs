@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Ottla.Broker.Cluster;
+using Ottla.Broker.Coordination.Shards;
 using Ottla.Broker.Coordination.ShareState;
 using Ottla.Broker.CoordinatorHosting;
 using Ottla.Broker.Handlers;
@@ -109,6 +110,9 @@ internal sealed class ShareFeature : BrokerFeature
             _coordinator.OnResigned
         );
     }
+
+    /// <inheritdoc cref="ShareCoordinator.LoadFailures"/>
+    public IEnumerable<LoadFailure> LoadFailures => _coordinator.LoadFailures;
 
     public SharePartitions Partitions => _sharePartitions;
 

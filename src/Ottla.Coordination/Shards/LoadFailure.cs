@@ -1,0 +1,9 @@
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Coordination.Shards;
+
+/// <summary>Why a coordinator cannot load a partition that this node leads.</summary>
+/// <param name="IsRetried">
+/// Whether the load is retried by itself. Otherwise the next attempt needs a new leader epoch or a restart.
+/// </param>
+internal sealed record LoadFailure(TopicPartition Partition, string Reason, bool IsRetried);
