@@ -102,6 +102,17 @@ public sealed class AppendTests
     }
 
     [Fact]
+    public void A_jitter_above_segment_ms_does_not_roll_a_segment_for_each_batch()
+    {
+        var fixture = new LogFixture();
+        fixture.Settings = fixture.Settings with { SegmentJitterMs = long.MaxValue };
+        var log = fixture.Create();
+        for (var i = 0; i < 10; i++)
+            log.AppendOne(Batches.At(5000 + i, "one"));
+        Assert.Single(log.DescribeSegments());
+    }
+
+    [Fact]
     public void A_segment_without_timestamps_rolls_by_its_age()
     {
         var fixture = new LogFixture();

@@ -112,8 +112,10 @@ internal sealed class PeriodicScrub(LogDirectory directory, Func<IEnumerable<Hos
         HostedDirectories.TryRun(directory, "reading the scrubber's position", _ =>
             stored = ScrubPosition.Read(directory)
         );
-        // Without a stored position, pretend that a pass began one interval ago, so that the first is due now.
-        _position = stored ?? new ScrubPosition(directory.Context.NowMs - intervalMs, CompletedMs: 0);
+        // Without a stored position, pretend that a pass began one interval ago, so that the first is due now. An
+        // interval that reaches back before 1970 stands for never.
+        var assumedStartMs = Math.Max(0, directory.Context.NowMs - intervalMs);
+        _position = stored ?? new ScrubPosition(assumedStartMs, CompletedMs: 0);
     }
 
     private ScrubPass BeginOrResumePass(ScrubPosition position)

@@ -432,7 +432,8 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
     /// <summary>A deterministic jitter that differs between partitions and between segments.</summary>
     private long NextJitter()
     {
-        var jitter = Settings.SegmentJitterMs;
+        // As in Kafka, the jitter stays below the roll time. Otherwise a large one would roll after every batch.
+        var jitter = Math.Min(Settings.SegmentJitterMs, Settings.MaxSegmentMs);
         if (jitter <= 0)
             return 0;
         // The multiplier (2^64 divided by the golden ratio) spreads nearby offsets apart.

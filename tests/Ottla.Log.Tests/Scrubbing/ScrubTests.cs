@@ -121,6 +121,23 @@ public sealed class ScrubTests
     }
 
     [Fact]
+    public void With_the_largest_interval_no_periodic_pass_starts()
+    {
+        using var scrubber = new DirectoryScrubber(
+            _replica.Directories,
+            _replica.Hosted.Directory,
+            long.MaxValue,
+            1 << 20
+        );
+        _replica.DamageOneBatch();
+        _replica.Node.Advance(3_600_000);
+        scrubber.Step();
+        _replica.Node.Advance(1);
+        Assert.False(scrubber.HasWork);
+        Assert.Empty(_replica.Damage);
+    }
+
+    [Fact]
     public void With_an_interval_of_zero_only_suspect_segments_are_checked()
     {
         using var scrubber = new DirectoryScrubber(_replica.Directories, _replica.Hosted.Directory, 0, 1 << 20);
