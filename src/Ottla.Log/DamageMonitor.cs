@@ -14,6 +14,9 @@ internal enum DamageEventKind
 
 internal sealed record DamageEvent(DamageEventKind Kind, TopicPartition Partition, string Text, DateTimeOffset At)
 {
+    /// <summary>The time of the event on the monotonic clock.</summary>
+    public long Timestamp { get; init; }
+
     public string Summary =>
         Kind switch
         {
@@ -81,7 +84,7 @@ internal sealed partial class DamageMonitor(ILogger logger, TimeProvider time)
     /// <summary>Counts and lists an event without logging it.</summary>
     public DamageEvent RecordWithoutLogging(DamageEventKind kind, TopicPartition partition, string text)
     {
-        var damageEvent = new DamageEvent(kind, partition, text, time.GetUtcNow());
+        var damageEvent = new DamageEvent(kind, partition, text, time.GetUtcNow()) { Timestamp = time.GetTimestamp() };
         lock (_recent)
         {
             if (_recent.Count == RecentMax)

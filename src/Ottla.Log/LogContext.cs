@@ -63,11 +63,12 @@ public sealed record LogContext(
     /// <summary>How long a producer must be idle before it may be evicted to make room.</summary>
     public int ProducerIdleMs { get; init; } = int.MaxValue;
 
-    /// <summary>A monotonic clock.</summary>
+    /// <summary>The monotonic clock, for schedules and timeouts.</summary>
     internal long ElapsedMs => (long)Time.GetElapsedTime(0).TotalMilliseconds;
 
     /// <summary>How long flushes took, in microseconds.</summary>
     public Histogram FlushTimes { get; } = new();
 
+    /// <summary>The wall clock, for the age of records and for stored times. It can jump in both directions.</summary>
     internal long NowMs => Time.GetUtcNow().ToUnixTimeMilliseconds();
 }

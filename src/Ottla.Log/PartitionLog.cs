@@ -587,7 +587,7 @@ public sealed class PartitionLog
         // As in Kafka, a flush.ms of long.MaxValue disables time-based flushes.
         if (UnflushedMessages <= 0 || Settings.FlushMs == long.MaxValue)
             return false;
-        if (_state.Context.NowMs - _state.Durability.LastFlushMs < Settings.FlushMs)
+        if (_state.Context.ElapsedMs - _state.Durability.LastFlushMs < Settings.FlushMs)
             return false;
         Flush();
         return true;

@@ -84,7 +84,10 @@ internal sealed class ManualClock : TimeProvider
 {
     public long NowMs { get; set; } = 1_700_000_000_000;
 
-    public override DateTimeOffset GetUtcNow() => DateTimeOffset.FromUnixTimeMilliseconds(NowMs);
+    /// <summary>How far the wall clock is wrong. It does not affect the monotonic clock.</summary>
+    public TimeSpan WallClockShift { get; set; }
+
+    public override DateTimeOffset GetUtcNow() => DateTimeOffset.FromUnixTimeMilliseconds(NowMs) + WallClockShift;
 
     public override long TimestampFrequency => 1_000;
 

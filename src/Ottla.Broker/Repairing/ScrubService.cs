@@ -40,7 +40,7 @@ internal sealed class ScrubService(
     private const int RequestBytesMax = 4 << 20;
 
     private readonly Lock _lock = new();
-    private DateTimeOffset? _lastScrubStartedAt;
+    private long? _lastScrubTimestamp;
 
     public IEnumerable<UnrepairedDamageReport> UnrepairedDamage =>
         repairSchedulers.SelectMany(scheduler => scheduler.UnrepairedDamage);
@@ -76,7 +76,7 @@ internal sealed class ScrubService(
 
         // Read the events last. If the status shows no running repair, it then includes the results of all repairs.
         var events = monitor.RecentEvents.Where(damageEvent =>
-            damageEvent.At >= _lastScrubStartedAt && request.Includes(damageEvent.Partition.Topic)
+            damageEvent.Timestamp >= _lastScrubTimestamp && request.Includes(damageEvent.Partition.Topic)
         );
         var blockedRepairSummaries = unrepaired
             .Where(damage => damage.IsBlocked)
@@ -84,7 +84,7 @@ internal sealed class ScrubService(
             .ToList();
         string[] eventSummaries = [.. events.Select(damageEvent => damageEvent.Summary)];
         var repairingCount = unrepaired.Count - blockedRepairSummaries.Count + finishingCount;
-        var wasScrubStarted = _lastScrubStartedAt is not null;
+        var wasScrubStarted = _lastScrubTimestamp is not null;
         return new ScrubStatus(
             wasScrubStarted,
             progress,
@@ -121,13 +121,13 @@ internal sealed class ScrubService(
     public void Tick()
     {
         using var locked = _lock.EnterScope();
-        if (_lastScrubStartedAt is not null && !scrubbers.All.Any(scrubber => scrubber.Progress.IsRunning))
+        if (_lastScrubTimestamp is not null && !scrubbers.All.Any(scrubber => scrubber.Progress.IsRunning))
             acceptedLosses.ExpireUndamaged();
     }
 
     private void StartScrub(ScrubRequest request, RequestContext context)
     {
-        _lastScrubStartedAt = time.GetUtcNow();
+        _lastScrubTimestamp = time.GetTimestamp();
         foreach (var scrubber in scrubbers.All)
             scrubber.RequestPass(request.Includes);
         if (request.AcceptsLoss)

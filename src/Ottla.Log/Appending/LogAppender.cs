@@ -245,7 +245,7 @@ internal static class LogAppender
     {
         var producers = log.Producers.State;
         var countBefore = producers.Count;
-        var completedTransaction = producers.Apply(header, marker, baseOffset, staged.Undo, log.Context.NowMs);
+        var completedTransaction = producers.Apply(header, marker, baseOffset, staged.Undo, log.Context.ElapsedMs);
 
         // A marker can create an entry too. Only the entries that are copied from another node count as inherited.
         var isCopied = origin is AppendOrigin.Replication or AppendOrigin.Import or AppendOrigin.ImportAbort;

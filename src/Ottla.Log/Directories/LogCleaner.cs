@@ -38,8 +38,8 @@ public sealed class LogCleaner
             (ulong)random.NextInt64(long.MinValue, long.MaxValue),
             (ulong)random.NextInt64(long.MinValue, long.MaxValue)
         );
-        _throttle = new CleanerThrottle(hosted.Context.NowMs);
-        _lastScanMs = hosted.Context.NowMs;
+        _throttle = new CleanerThrottle(hosted.Context.ElapsedMs);
+        _lastScanMs = hosted.Context.ElapsedMs;
     }
 
     /// <summary>Identifies record keys for as long as this process runs.</summary>
@@ -80,7 +80,7 @@ public sealed class LogCleaner
     public double Dirtiest => Volatile.Read(ref _maxDirtyRatio);
 
     /// <summary>How long ago a cleaner last looked for work, in ms.</summary>
-    public long SinceLastLookMs => _directories.Context.NowMs - Volatile.Read(ref _lastScanMs);
+    public long SinceLastLookMs => _directories.Context.ElapsedMs - Volatile.Read(ref _lastScanMs);
 
     /// <summary>How long the longest compaction took, in ms.</summary>
     public long LongestMs => Volatile.Read(ref _longestCompactionMs);
@@ -152,7 +152,7 @@ public sealed class LogCleaner
             }
 
             Volatile.Write(ref _maxDirtyRatio, maxDirtyRatio);
-            Volatile.Write(ref _lastScanMs, _directories.Context.NowMs);
+            Volatile.Write(ref _lastScanMs, _directories.Context.ElapsedMs);
 
             if (best is { } chosen)
                 _reservedLogs.Add(chosen.Log);
@@ -175,7 +175,7 @@ public sealed class LogCleaner
 
     /// <summary>Counts I/O against the cleaners' rate limit. Returns how many milliseconds to wait.</summary>
     internal long RecordIoAndGetWaitMs(long bytes) =>
-        _throttle.Charge(bytes, _options.BytesPerSecondMax, _directories.Context.NowMs);
+        _throttle.Charge(bytes, _options.BytesPerSecondMax, _directories.Context.ElapsedMs);
 
     /// <summary>
     /// Reserves a log for a repair of its corrupt segments, and clears its uncleanable mark. It is not compacted until

@@ -518,7 +518,7 @@ public sealed class LogDirectory
     private bool TryAcquireWarningSlot()
     {
         const long warnEveryMs = 60_000;
-        var now = Context.NowMs;
+        var now = Context.ElapsedMs;
         var last = Volatile.Read(ref _lastWarningMs);
         if (last != long.MinValue && now - last < warnEveryMs)
             return false;

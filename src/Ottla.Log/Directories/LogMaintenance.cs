@@ -1,3 +1,5 @@
+using Ottla.Runtime.Loops;
+
 namespace Ottla.Log.Directories;
 
 /// <summary>
@@ -5,8 +7,8 @@ namespace Ottla.Log.Directories;
 /// </summary>
 /// <remarks>
 /// One thread calls <see cref="Tick"/> about once a second, and may block on this directory's disk. Each task has its
-/// own schedule. A <see cref="HostedLog"/> is the node's entry for a partition; its <c>Log</c> is replaced when the
-/// partition moves to another directory.
+/// own schedule on the monotonic clock. A <see cref="HostedLog"/> is the node's entry for a partition; its <c>Log</c>
+/// is replaced when the partition moves to another directory.
 /// </remarks>
 internal sealed class LogMaintenance
 {
@@ -40,20 +42,17 @@ internal sealed class LogMaintenance
         _directory = directory;
         _deletion = deletion;
         var options = hosted.Options;
-        var now = hosted.Context.NowMs;
-        var firstRunMs = now + options.InitialDelayMs;
+        var now = hosted.Context.ElapsedMs;
+        var firstRunMs = TimerWait.After(now, options.InitialDelayMs);
         _retentionSchedule = new Schedule(options.RetentionCheckIntervalMs, firstRunMs);
         // As in Kafka, an interval of long.MaxValue disables the flush scheduler.
         var firstFlushMs = options.FlushSchedulerIntervalMs == long.MaxValue ? long.MaxValue : firstRunMs;
         _flushSchedule = new Schedule(options.FlushSchedulerIntervalMs, firstFlushMs);
         _recoveryPointSchedule = new Schedule(options.RecoveryPointIntervalMs, firstRunMs);
         _logStartSchedule = new Schedule(options.LogStartIntervalMs, firstRunMs);
-        _highWatermarkSchedule = new Schedule(options.HighWatermarkIntervalMs, now + options.HighWatermarkIntervalMs);
-        _epochCheckpointSchedule = new Schedule(EpochCheckpointIntervalMs, now + EpochCheckpointIntervalMs);
-        _producerExpirySchedule = new Schedule(
-            options.ProducerExpirationIntervalMs,
-            now + options.ProducerExpirationIntervalMs
-        );
+        _highWatermarkSchedule = Schedule.AfterOneInterval(options.HighWatermarkIntervalMs, now);
+        _epochCheckpointSchedule = Schedule.AfterOneInterval(EpochCheckpointIntervalMs, now);
+        _producerExpirySchedule = Schedule.AfterOneInterval(options.ProducerExpirationIntervalMs, now);
     }
 
     private IEnumerable<HostedLog> Logs => _directories.Logs.All.Where(hosted => hosted.Directory == _directory);
@@ -66,7 +65,7 @@ internal sealed class LogMaintenance
         HostedDirectories.TryRun(_directory, "flushing the directory", _checkpoints.FlushDirectoryEntries);
         RemoveDueFiles();
         HostedDirectories.TryRun(_directory, "reserving space", static directory => directory.FreeSpace.Refresh());
-        var now = _directories.Context.NowMs;
+        var now = _directories.Context.ElapsedMs;
         if (_flushSchedule.IsDue(now))
             FlushDueLogs();
         if (_epochCheckpointSchedule.IsDue(now))

@@ -49,7 +49,7 @@ internal sealed class ProducerEviction(HostedDirectories directories)
 
     private readonly Schedule _checkSchedule = new(
         Math.Max(1, directories.Context.ProducerIdleMs / ChecksPerIdleTimeout),
-        directories.Context.NowMs
+        directories.Context.ElapsedMs
     );
     private long _usedAtLastRecount;
 
@@ -60,7 +60,7 @@ internal sealed class ProducerEviction(HostedDirectories directories)
     /// <summary>Runs the periodic check if it is due, and keeps the exemption of replayed producers current.</summary>
     public void Tick()
     {
-        var isCheckDue = _checkSchedule.IsDue(directories.Context.NowMs) || IsEvictionNeeded;
+        var isCheckDue = _checkSchedule.IsDue(directories.Context.ElapsedMs) || IsEvictionNeeded;
         if (isCheckDue)
         {
             EvictIdleProducers();

@@ -1,4 +1,6 @@
+using Ottla.Runtime;
 using Ottla.Runtime.Files;
+using Ottla.Runtime.Loops;
 
 namespace Ottla.Log.Retention;
 
@@ -14,7 +16,9 @@ public sealed class FileDeletions(IFileSystem files, TimeProvider time)
     private const long InUseRetryMs = 5_000;
 
     private readonly Lock _lock = new();
-    private readonly PriorityQueue<(string Path, bool IsDirectory), DateTimeOffset> _waiting = new();
+
+    /// <summary>The entries by their due time on the monotonic clock.</summary>
+    private readonly PriorityQueue<(string Path, bool IsDirectory), long> _waiting = new();
 
     public int Count
     {
@@ -36,9 +40,7 @@ public sealed class FileDeletions(IFileSystem files, TimeProvider time)
 
     public void Add(string path, bool isDirectory, long delayMs)
     {
-        // Cap the delay, so that a huge configured value cannot overflow the date.
-        var delayMsMax = (long)TimeSpan.FromDays(3650).TotalMilliseconds;
-        var due = time.GetUtcNow() + TimeSpan.FromMilliseconds(Math.Clamp(delayMs, 0, delayMsMax));
+        var due = TimerWait.After(time.MonotonicMs(), delayMs);
         lock (_lock)
             _waiting.Enqueue((path, isDirectory), due);
     }
@@ -53,7 +55,7 @@ public sealed class FileDeletions(IFileSystem files, TimeProvider time)
     /// </summary>
     internal int RunDue(DiskActivity? activity)
     {
-        var now = time.GetUtcNow();
+        var now = time.MonotonicMs();
         var deletedCount = 0;
         while (true)
         {

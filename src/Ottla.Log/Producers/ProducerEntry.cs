@@ -46,7 +46,7 @@ internal struct ProducerEntry(long producerId)
     public long LastTimestamp { get; set; } = -1;
 
     /// <summary>
-    /// An upper bound on when its last batch or marker was appended, by the broker's clock in Unix milliseconds.
+    /// An upper bound on when its last batch or marker was appended, on the broker's monotonic clock.
     /// </summary>
     public long AppendedMs { get; set; }
 

@@ -48,6 +48,7 @@ internal sealed class LogDurability(long nowMs)
     /// <summary>Changes with each truncation; odd while one runs.</summary>
     public int TruncationGeneration => Volatile.Read(ref _truncationGeneration);
 
+    /// <summary>The time of the last flush on the monotonic clock.</summary>
     public long LastFlushMs => Volatile.Read(ref _lastFlushMs);
 
     /// <summary>The caller must hold the lock.</summary>
@@ -118,7 +119,7 @@ internal sealed class LogDurability(long nowMs)
 
         log.Context.FlushTimes.Record((long)log.Context.Time.GetElapsedTime(startTimestamp).TotalMicroseconds);
         RaiseUnlessTruncated(log, upTo, generation);
-        Volatile.Write(ref _lastFlushMs, log.Context.NowMs);
+        Volatile.Write(ref _lastFlushMs, log.Context.ElapsedMs);
     }
 
     /// <summary>

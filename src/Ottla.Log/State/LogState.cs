@@ -83,7 +83,7 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
         }
     }
 
-    public LogDurability Durability { get; } = new(context.NowMs);
+    public LogDurability Durability { get; } = new(context.ElapsedMs);
 
     public ProducerStateManager Producers { get; } = new();
 

@@ -263,7 +263,7 @@ internal sealed class ProducerStateManager
     /// Applies the scanner's batch to this log's producer state. Returns the transaction that it completed, if any.
     /// </summary>
     public CompletedTransaction? Replay(LogState log, BatchScanner scanner) =>
-        scanner.Header.HasProducerId ? Replay(scanner, State, log.Context.NowMs) : null;
+        scanner.Header.HasProducerId ? Replay(scanner, State, log.Context.ElapsedMs) : null;
 
     /// <summary>Applies the scanner's batch, which must have a producer ID, to the given state.</summary>
     public static CompletedTransaction? Replay(BatchScanner scanner, ProducerState into, long nowMs)
@@ -305,10 +305,12 @@ internal sealed class ProducerStateManager
         return log.LocalLogStartOffset;
     }
 
+    /// <summary>When a snapshot was written, on the monotonic clock. A file from the future counts as new.</summary>
     private static long SnapshotWrittenMs(LogState log, long offset)
     {
         var status = log.Context.Files.Status(SnapshotPath(log, offset));
-        return status?.LastWriteTime?.ToUnixTimeMilliseconds() ?? log.Context.NowMs;
+        var ageMs = log.Context.NowMs - status?.LastWriteTime?.ToUnixTimeMilliseconds();
+        return log.Context.ElapsedMs - Math.Max(0, ageMs ?? 0);
     }
 
     /// <summary>Reads a snapshot. An invalid or missing one is logged and deleted, and the result is null.</summary>
@@ -361,7 +363,7 @@ internal sealed class ProducerStateManager
         while (scanner.Next() && scanner.Header.BaseOffset.Value < upTo)
         {
             if (scanner.Header.LastOffset.Value >= from && scanner.Header.HasProducerId)
-                Replay(scanner, into, log.Context.NowMs);
+                Replay(scanner, into, log.Context.ElapsedMs);
         }
 
         if (scanner.StopReason != BatchesEnd.Whole)

@@ -189,6 +189,23 @@ public sealed class LogMaintenanceTests
     }
 
     [Fact]
+    public void The_largest_initial_delay_and_checkpoint_interval_mean_never()
+    {
+        _node.Options = _node.Options with { InitialDelayMs = long.MaxValue, HighWatermarkIntervalMs = long.MaxValue };
+        _node.Settings = _node.Settings with { RetentionMs = 1 };
+        var directories = _node.Start();
+        var hosted = _node.Log(directories, 0);
+        hosted.Log.AppendOne(Batches.Of("one"));
+        hosted.HighWatermark = new(1);
+        _node.Advance(3_600_000);
+        directories.Tick();
+        Assert.Equal(Offset.Zero, hosted.Log.LogStartOffset);
+        Assert.DoesNotContain(_node.Calls, call => call.Operation == FileOperation.Replace && IsHighWatermarks(call));
+
+        static bool IsHighWatermarks(FileCall call) => call.Path.Contains("replication-offset-checkpoint");
+    }
+
+    [Fact]
     public void High_watermarks_are_checkpointed_every_five_seconds()
     {
         var directories = _node.Start();
