@@ -9,6 +9,7 @@ using Ottla.Protocol.CoordinatorRecords;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Capacity;
+using Ottla.Runtime.Loops;
 
 namespace Ottla.Broker.Coordination;
 
@@ -228,7 +229,7 @@ internal sealed class GroupShard : IShard
     public void ScheduleNextSweep(DeadlineKind kind, Decision decision) =>
         Deadlines.Set(
             new DeadlineKey(kind, "", ""),
-            decision.MonotonicMs + _table.Settings.OffsetsRetentionCheckIntervalMs
+            TimerWait.After(decision.MonotonicMs, _table.Settings.OffsetsRetentionCheckIntervalMs)
         );
 
     /// <summary>

@@ -225,6 +225,14 @@ public sealed class CommittedOffsetsTests
     }
 
     [Fact]
+    public void The_largest_retention_of_a_client_means_never()
+    {
+        _machine.Commit("solo", "orders", 0, 5, version: 4, retentionMs: long.MaxValue);
+        _machine.Advance(3 * DayMs);
+        Assert.Equal(5, _machine.Committed("solo", "orders", 0).CommittedOffset);
+    }
+
+    [Fact]
     public void Offsets_of_deleted_topics_are_removed()
     {
         _machine.Commit("solo", "orders", 0, 5);

@@ -319,6 +319,19 @@ public sealed class ConsumerGroupTests
     }
 
     [Fact]
+    public void A_regular_expression_matches_new_topics_after_the_clock_is_set_back()
+    {
+        _machine.WallClockShiftMs = 86_400_000;
+        _machine.JoinConsumer("m1", regex: "b.*");
+        _machine.WallClockShiftMs = 0;
+        _machine.ConsumerHeartbeat("m1", 2);
+        _machine.Topics.Add("bonus", 1);
+        Assert.Null(_machine.ConsumerHeartbeat("m1", 2).Assignment);
+        _machine.Advance(10_000);
+        Assert.Equal(["bills-0", "bills-1", "bonus-0"], _machine.PartitionsOf(_machine.ConsumerHeartbeat("m1", 2)));
+    }
+
+    [Fact]
     public void A_regular_expression_matches_whole_names_and_topics_that_come_later()
     {
         var joined = _machine.JoinConsumer("m1", regex: "b.*|ord");

@@ -26,6 +26,9 @@ internal sealed class GroupShardDriver
 
     public long NowMs { get; private set; } = 1_000_000;
 
+    /// <summary>How far the wall clock is wrong. It does not affect deadlines.</summary>
+    public long WallClockShiftMs { get; set; }
+
     public List<CoordinatorRecord> Log { get; } = [];
 
     /// <summary>The transactional producer of each record in <see cref="Log"/>, or None.</summary>
@@ -43,7 +46,7 @@ internal sealed class GroupShardDriver
     /// </summary>
     public void Run(Action<Decision> step)
     {
-        var decision = new Decision(NowMs, NowMs);
+        var decision = new Decision(NowMs + WallClockShiftMs, NowMs);
         step(decision);
         var error = decision.Records.IsEmpty ? ErrorCode.None : AppendErrors.ForClients(AppendError);
         if (error == ErrorCode.None)

@@ -72,11 +72,15 @@ internal sealed class RegexResolver(GroupTable table)
     private bool IsRegexRefreshDue(ConsumerGroup group, ResolvedRegex existing, long nowMs)
     {
         // A check that found no change writes no record, so LastRegexCheck can be newer than the stored regex.
-        var ageMs = nowMs - Math.Max(existing.TimestampMs, group.LastRegexCheck.AtMs);
+        var ageMs = Math.Min(AgeMs(existing.TimestampMs, nowMs), AgeMs(group.LastRegexCheck.AtMs, nowMs));
         if (ageMs >= table.Settings.ConsumerRegexRefreshIntervalMs)
             return true;
 
         var haveTopicsChanged = Math.Max(existing.Version, group.LastRegexCheck.Version) < table.Topics.Version;
         return haveTopicsChanged && ageMs >= Limits.RegexRefreshMinIntervalMs;
     }
+
+    /// <summary>A time in the future came from a clock that was ahead, and counts as old.</summary>
+    private static long AgeMs(long timestampMs, long nowMs) =>
+        timestampMs > nowMs ? long.MaxValue : nowMs - timestampMs;
 }

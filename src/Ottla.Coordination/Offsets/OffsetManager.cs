@@ -5,6 +5,7 @@ using Ottla.Protocol.CoordinatorRecords;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Capacity;
+using Ottla.Runtime.Loops;
 using static Ottla.Protocol.Messages.OffsetCommitResponse;
 
 namespace Ottla.Broker.Coordination.Offsets;
@@ -160,7 +161,7 @@ internal sealed partial class OffsetManager(GroupTable table, ClassicGroupManage
         value.LeaderEpoch = offset.LeaderEpoch;
         value.Metadata = offset.Metadata ?? "";
         value.CommitTimestamp = decision.NowMs;
-        value.ExpireTimestamp = retentionMs < 0 ? -1 : decision.NowMs + retentionMs;
+        value.ExpireTimestamp = retentionMs < 0 ? -1 : TimerWait.After(decision.NowMs, retentionMs);
         value.TopicId = topic.Id;
 
         decision.Append(new CoordinatorRecord(key, value));

@@ -209,9 +209,14 @@ internal sealed class ShareStateShard(
         // No request waits inside this state machine.
     }
 
-    private bool NeedsColdSnapshot(StoredShareState stored, long nowMs) =>
-        stored.SnapshotOffset < _lastChangeOffset
-        && nowMs - stored.SnapshotWrittenMs >= settings.ColdSnapshotIntervalMs;
+    private bool NeedsColdSnapshot(StoredShareState stored, long nowMs)
+    {
+        var ageMs = nowMs - stored.SnapshotWrittenMs;
+
+        // A snapshot from a clock that was ahead must not hold back pruning until this clock catches up.
+        var isDue = ageMs < 0 || ageMs >= settings.ColdSnapshotIntervalMs;
+        return isDue && stored.SnapshotOffset < _lastChangeOffset;
+    }
 
     private bool PartitionExists(SharePartitionKey key) =>
         topics.TryGet(key.TopicId, out var topic) && key.Partition < topic.Partitions;

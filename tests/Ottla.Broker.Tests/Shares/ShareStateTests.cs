@@ -96,8 +96,10 @@ public sealed class ShareStateTests
         Assert.Equal(9, Execute(new(ReadSummary, _busy)).StartOffset);
     }
 
-    [Fact]
-    public void An_idle_partition_holds_pruning_back_until_its_cold_snapshot_and_both_survive_it()
+    [Theory]
+    [InlineData(300_000)]
+    [InlineData(-500)] // The wall clock is set back.
+    public void An_idle_partition_holds_pruning_back_until_its_cold_snapshot_and_both_survive_it(int clockChangeMs)
     {
         Execute(new(Initialize, _idle) { StartOffset = 7 });
         Execute(new(Initialize, _busy) { StartOffset = 0 });
@@ -108,7 +110,7 @@ public sealed class ShareStateTests
         Run(decision => _shard.ScheduleNextSweep(DeadlineKind.SharePruning, decision));
         Assert.Equal(Offset.Zero, _logStart);
 
-        _nowMs += 300_000;
+        _nowMs += clockChangeMs;
         var end = _log.Count;
         foreach (var key in _shard.KeysToSweep(DeadlineKind.ShareColdSnapshots, _nowMs).ToList())
             Run(decision => _shard.Sweep(DeadlineKind.ShareColdSnapshots, key, decision));
