@@ -557,7 +557,7 @@ internal sealed class QuorumDriver : IDisposable
         _timer?.Dispose();
         _timerDeadlineMs = Node.Deadline;
         // The timer may fire slightly early, so always wait at least one millisecond.
-        var due = TimeSpan.FromMilliseconds(Math.Max(1, _timerDeadlineMs - NowMs()));
+        var due = TimerWait.OfMs(Math.Max(1, _timerDeadlineMs - NowMs()));
         _timer = _options.Context.Time.CreateTimer(_ => _loop.Post(OnTimer), null, due, Timeout.InfiniteTimeSpan);
     }
 

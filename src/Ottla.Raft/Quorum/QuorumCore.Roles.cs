@@ -362,5 +362,5 @@ internal sealed partial class QuorumCore
 
     /// <summary>Returns a random time between one and two election timeouts.</summary>
     private long RandomElectionTimeoutMs() =>
-        Settings.ElectionTimeoutMs + Random.Next(Math.Max(1, Settings.ElectionTimeoutMs));
+        (long)Settings.ElectionTimeoutMs + Random.Next(Math.Max(1, Settings.ElectionTimeoutMs));
 }

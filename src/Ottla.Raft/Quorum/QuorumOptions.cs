@@ -53,7 +53,7 @@ public sealed record QuorumOptions
     public int RankDelayMs { get; init; } = 50;
 
     /// <summary>How long a leader may go without fetches from a majority before it resigns.</summary>
-    public long CheckQuorumMs => FetchTimeoutMs + FetchTimeoutMs / 2;
+    public long CheckQuorumMs => (long)FetchTimeoutMs + FetchTimeoutMs / 2;
 }
 
 /// <summary>This node's identity in the quorum.</summary>
