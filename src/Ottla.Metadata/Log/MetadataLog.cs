@@ -120,6 +120,9 @@ public sealed partial class MetadataLog : IDisposable
     public OffsetAndEpoch? LatestSnapshot =>
         _snapshotList is [.., var latest] && latest.Id != SnapshotName.Bootstrap ? latest.Id : null;
 
+    /// <summary>Whether any snapshot precedes the latest one, so that retention may delete it.</summary>
+    internal bool HasOlderSnapshots => _snapshotList.Count > 1;
+
     /// <summary>The number of snapshots that were loaded since the log was opened.</summary>
     public int SnapshotsLoaded { get; private set; }
 
@@ -285,6 +288,25 @@ public sealed partial class MetadataLog : IDisposable
         ApplyRetention();
     }
 
+    /// <summary>
+    /// Deletes the oldest snapshots and the log prefix while the size or age limit is exceeded, and returns whether it
+    /// deleted any. The latest snapshot is always kept.
+    /// </summary>
+    internal bool ApplyRetention()
+    {
+        var countBefore = _snapshotList.Count;
+        while (HasOlderSnapshots)
+        {
+            var totalBytes = _log.SizeInBytes + _snapshotList.Sum(file => file.Bytes);
+            if (totalBytes <= _limits.RetentionBytes && !IsOldestSnapshotExpired())
+                break;
+
+            RemoveAllBefore(_snapshotList[1].Id);
+        }
+
+        return _snapshotList.Count < countBefore;
+    }
+
     public void Dispose()
     {
         try
@@ -369,23 +391,6 @@ public sealed partial class MetadataLog : IDisposable
         return bytes;
     }
 
-    /// <summary>
-    /// Deletes the oldest snapshots and the log prefix while the size or age limit is exceeded. The latest snapshot is
-    /// always kept.
-    /// </summary>
-    private void ApplyRetention()
-    {
-        var now = _context.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        while (_snapshotList.Count > 1)
-        {
-            var totalBytes = _log.SizeInBytes + _snapshotList.Sum(file => file.Bytes);
-            if (totalBytes <= _limits.RetentionBytes && !IsTooOld(_snapshotList[0].Id, now))
-                break;
-
-            RemoveAllBefore(_snapshotList[1].Id);
-        }
-    }
-
     /// <summary>Deletes the older snapshots, and the log segments that this snapshot covers.</summary>
     private void RemoveAllBefore(OffsetAndEpoch snapshot)
     {
@@ -401,17 +406,23 @@ public sealed partial class MetadataLog : IDisposable
             DamagedOffset = null;
     }
 
-    /// <summary>
-    /// Whether a snapshot, which must not be the latest, has exceeded the retention time. An unreadable one counts as
-    /// expired.
-    /// </summary>
-    private bool IsTooOld(OffsetAndEpoch id, long nowMs)
+    /// <summary>Whether the oldest snapshot has exceeded the retention time, or is unreadable.</summary>
+    private bool IsOldestSnapshotExpired()
     {
-        if (_limits.RetentionMs < 0 || id == SnapshotName.Bootstrap)
+        if (_limits.RetentionMs < 0)
             return false;
+        var nowMs = _context.Time.GetUtcNow().ToUnixTimeMilliseconds();
         try
         {
-            return nowMs - _snapshotFiles.ReadTimestamp(id) > _limits.RetentionMs;
+            // A snapshot from a clock that was ahead is at least as old as the following ones.
+            foreach (var file in _snapshotList.SkipLast(1))
+            {
+                var ageMs = nowMs - _snapshotFiles.ReadTimestamp(file.Id);
+                if (ageMs >= 0)
+                    return ageMs > _limits.RetentionMs;
+            }
+
+            return false;
         }
         catch (Exception fault) when (fault is MalformedMessageException or FileNotFoundException)
         {

@@ -54,6 +54,7 @@ public sealed class ControllerService
     private readonly QuorumDriver _quorum;
     private readonly EventLoop _loop;
     private readonly SnapshotScheduler _snapshotScheduler;
+    private readonly MetadataRetentionScheduler _retentionScheduler;
     private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Boxed, because a struct of this size cannot be published atomically.</summary>
@@ -94,7 +95,8 @@ public sealed class ControllerService
             DamageReporter = damage,
             SnapshotNeeded = () => _snapshotScheduler!.MaybeWriteSnapshot(Image),
         };
-        _snapshotScheduler = new SnapshotScheduler(options, log, _loop, VotersForSnapshotAt, _quorum.OnLogTrimmed);
+        _retentionScheduler = new MetadataRetentionScheduler(options.Context, log, _loop, _quorum.OnLogTrimmed);
+        _snapshotScheduler = new SnapshotScheduler(options, log, _loop, VotersForSnapshotAt, OnSnapshotWritten);
     }
 
     /// <summary>The committed metadata. Any thread may read it.</summary>
@@ -513,9 +515,8 @@ public sealed class ControllerService
     /// </summary>
     private void ScheduleTick()
     {
-        var hasOtherNodes = Image.Cluster.Brokers.Count > 1 || !IsSoleVoter;
         var dueMs = long.MaxValue;
-        if (_metadata.ActiveController is { } controller && hasOtherNodes && !_isStopping)
+        if (_metadata.ActiveController is { } controller && HasOtherNodes() && !_isStopping)
             dueMs = controller.Periodic.NextMs;
 
         if (dueMs == _nextTickMs)
@@ -525,9 +526,16 @@ public sealed class ControllerService
         _tickTimer = dueMs == long.MaxValue ? null : CreateTickTimer(dueMs);
     }
 
+    private bool HasOtherNodes()
+    {
+        var brokers = Image.Cluster.Brokers;
+        var ownBrokerCount = brokers.ContainsKey(_options.Settings.NodeId.Value) ? 1 : 0;
+        return brokers.Count > ownBrokerCount || !IsSoleVoter;
+    }
+
     private ITimer CreateTickTimer(long dueMs)
     {
-        var wait = TimeSpan.FromMilliseconds(Math.Max(1, dueMs - _metadata.ElapsedMs));
+        var wait = TimerWait.OfMs(Math.Max(1, dueMs - _metadata.ElapsedMs));
         return _options.Context.Time.CreateTimer(_ => PostEvent(Tick), state: null, wait, Timeout.InfiniteTimeSpan);
     }
 
@@ -557,7 +565,17 @@ public sealed class ControllerService
     {
         Invariant.That(Image.Provenance.EndOffset <= highWatermark);
         _snapshotScheduler.MaybeWriteSnapshot(Image);
+        _retentionScheduler.ScheduleIfNeeded();
         PublishLeader();
+
+        // An election ends with a commit, and a new leader may get no request that would schedule its tasks.
+        ScheduleTick();
+    }
+
+    private void OnSnapshotWritten()
+    {
+        _quorum.OnLogTrimmed();
+        _retentionScheduler.ScheduleIfNeeded();
     }
 
     /// <summary>
@@ -589,6 +607,7 @@ public sealed class ControllerService
     private void CloseLogAfterQuorumShutdown()
     {
         _quorum.Dispose();
+        _retentionScheduler.Dispose();
         if (_isClosingLog || !_quorum.HasNoFlushInProgress)
             return;
         _isClosingLog = true;

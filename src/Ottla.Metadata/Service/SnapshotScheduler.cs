@@ -24,6 +24,7 @@ internal sealed class SnapshotScheduler
     private readonly Func<Offset, VoterSet?> _votersAt;
     private readonly Action _onWritten;
     private readonly long _intervalMs;
+    private readonly long _startTimestamp;
     private long _lastSnapshotMs;
     private long _lastSnapshotBytes;
     private ITimer? _timer;
@@ -49,7 +50,7 @@ internal sealed class SnapshotScheduler
         _onWritten = onWritten;
         _writerLoop = new EventLoop("metadata-snapshots", options.Fault, options.Loops);
         _intervalMs = options.Limits.SnapshotIntervalMsMax;
-        _lastSnapshotMs = NowMs();
+        _startTimestamp = options.Context.Time.GetTimestamp();
     }
 
     /// <summary>
@@ -172,5 +173,6 @@ internal sealed class SnapshotScheduler
         _timer = null;
     }
 
-    private long NowMs() => _options.Context.Time.GetUtcNow().ToUnixTimeMilliseconds();
+    /// <summary>The time since startup on the monotonic clock.</summary>
+    private long NowMs() => (long)_options.Context.Time.GetElapsedTime(_startTimestamp).TotalMilliseconds;
 }

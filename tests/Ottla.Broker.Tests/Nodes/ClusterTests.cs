@@ -12,6 +12,21 @@ public sealed class ClusterTests
     private static readonly string[] _three = ["broker,controller", "broker,controller", "broker,controller"];
 
     [Fact]
+    public async Task A_sole_controller_fences_its_only_broker_when_the_session_expires()
+    {
+        await using var cluster = await TestCluster.Start(
+            ["controller", "broker"],
+            ("broker.session.timeout.ms@1", "1000"),
+            ("broker.heartbeat.interval.ms", "100")
+        );
+        await cluster.Kill(2);
+        await TestWait.Until(
+            () => cluster.Metrics(1),
+            metrics => metrics["kafka_controller_kafkacontroller_fencedbrokercount"] == 1
+        );
+    }
+
+    [Fact]
     public async Task Three_combined_nodes_form_a_cluster_whose_topics_can_be_made_at_any_of_them()
     {
         await using var cluster = await TestCluster.Start(_three);

@@ -48,6 +48,22 @@ public sealed class QuorumOfThreeTests
     }
 
     [Fact]
+    public async Task A_new_leader_writes_no_op_records_without_a_request()
+    {
+        var nodes = StartQuorum(idleIntervalMs: 20);
+        var first = await WaitForLeader(nodes);
+        await first.Stop();
+        nodes.Remove(first);
+        await nodes[0].UntilLedBy(nodes[0].Id, nodes[1].Id);
+
+        // An election appends only one record, so this needs no-op records.
+        var end = (await nodes[0].Service.Position()).LogEnd;
+        await nodes[0].Until(node => node.Image.Provenance.EndOffset > end + 3);
+        foreach (var node in nodes)
+            await node.Stop();
+    }
+
+    [Fact]
     public async Task A_killed_leader_is_replaced_at_once_and_nothing_is_lost()
     {
         var nodes = StartQuorum();
@@ -128,12 +144,16 @@ public sealed class QuorumOfThreeTests
         await foreignNode.Stop();
     }
 
-    private static List<QuorumTestNode> StartQuorum()
+    private static List<QuorumTestNode> StartQuorum(long idleIntervalMs = 0)
     {
         var nodes = CreateNodes(3);
         var voters = VotersOf(nodes);
         foreach (var node in nodes)
+        {
+            node.IdleIntervalMs = idleIntervalMs;
             node.Open(voters);
+        }
+
         return nodes;
     }
 

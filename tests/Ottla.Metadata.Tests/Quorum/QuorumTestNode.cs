@@ -46,6 +46,9 @@ internal sealed class QuorumTestNode : IMetadataSubscriber
 
     public ControllerService Service { get; private set; } = null!;
 
+    /// <summary>The interval between no-op records from the next <see cref="Open"/> on; 0 for none.</summary>
+    public long IdleIntervalMs { get; set; }
+
     public MetadataImage Image => Service.Image;
 
     public void Format(string cluster = "tests") =>
@@ -78,7 +81,12 @@ internal sealed class QuorumTestNode : IMetadataSubscriber
             {
                 Context = Disk.Context with { Time = TimeProvider.System },
                 MetadataLogDir = Disk.Directory,
-                Settings = TestController.Settings with { NodeId = Id, ClusterId = cluster },
+                Settings = TestController.Settings with
+                {
+                    NodeId = Id,
+                    ClusterId = cluster,
+                    IdleIntervalMs = IdleIntervalMs,
+                },
                 StaticVoters = voters,
                 Random = new Random(Id.Value),
                 Fault = Fail,
