@@ -6,6 +6,7 @@ using Ottla.Mirroring.Model;
 using Ottla.Network;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
+using Ottla.Runtime;
 using Ottla.Schemas.Remote;
 using Ottla.Security.Settings;
 
@@ -100,7 +101,11 @@ internal sealed class MirrorHost
 
     public TimeProvider Time => Platform.Time;
 
+    /// <summary>The wall clock, for times that are stored or compared with record timestamps.</summary>
     public long NowMs => Time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    /// <summary>The monotonic clock, for the ages of checkpoints and of the contact with the source.</summary>
+    public long MonotonicMs => Time.MonotonicMs();
 
     public Task Delay(long ms, CancellationToken cancellation) =>
         Task.Delay(TimeSpan.FromMilliseconds(ms), Time, cancellation);

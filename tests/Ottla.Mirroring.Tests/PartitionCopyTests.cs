@@ -50,11 +50,19 @@ public sealed class PartitionCopyTests
     }
 
     [Fact]
+    public void A_clock_that_is_set_back_does_not_make_an_old_contact_with_the_source_recent()
+    {
+        Fetch(Batches.At(10), end: 11, nowMs: 500);
+        var status = _copy.Status(new(11), new(11), isPaused: false, new(UnixMs: 0, MonotonicMs: 10_500));
+        Assert.Equal(10_000, status.VerifiedAgoMs);
+    }
+
+    [Fact]
     public void The_reported_sync_time_advances_only_with_the_high_watermark()
     {
         Fetch(Batches.At(10), end: 11, nowMs: 500);
-        Assert.Equal(0, _copy.Status(new(10), new(10), isPaused: false, 600).SyncedMs);
-        Assert.Equal(500, _copy.Status(new(11), new(11), isPaused: false, 600).SyncedMs);
+        Assert.Equal(0, _copy.Status(new(10), new(10), isPaused: false, new(600, 600)).SyncedMs);
+        Assert.Equal(500, _copy.Status(new(11), new(11), isPaused: false, new(600, 600)).SyncedMs);
     }
 
     [Theory]
@@ -112,7 +120,7 @@ public sealed class PartitionCopyTests
         }
 
         Fetch(Batches.At(15), end: 20, nowMs: 1);
-        Assert.Equal(new(0, 10, 15), _copy.Status(new(16), new(16), isPaused: false, 0).Skipped);
+        Assert.Equal(new(0, 10, 15), _copy.Status(new(16), new(16), isPaused: false, new(0, 0)).Skipped);
         _copy.OnOutOfRange(new(18), new(20), Batches.Epoch, accepted);
         Assert.Equal(StopKind.Gap, _copy.StopCause);
     }
@@ -165,7 +173,7 @@ public sealed class PartitionCopyTests
     private void Fetch(byte[] records, long end, long nowMs, bool wasUnlimited = true)
     {
         var batches = FetchedBatches.Of(records, _copy.NextFetch.Offset);
-        var response = new SourceResponse(nowMs, new(end), batches)
+        var response = new SourceResponse(new(nowMs, nowMs), new(end), batches)
         {
             TombstoneRetentionMs = RetentionMs,
             WasUnlimited = wasUnlimited,

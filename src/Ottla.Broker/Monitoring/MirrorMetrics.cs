@@ -86,7 +86,7 @@ internal sealed class MirrorMetrics : IMetricSource
         var hasCopiedOffsets = session.Sync.GroupOffsets.AppliedCheckpointTimeMs > 0;
         if (!hasCopiedOffsets)
             return null;
-        return (host.NowMs - session.Sync.GroupOffsets.AppliedCheckpointTimeMs) / 1_000.0;
+        return (host.MonotonicMs - session.Sync.GroupOffsets.AppliedCheckpointTimeMs) / 1_000.0;
     }
 
     private static double? CountUncopiedOffsets(MirrorSession session, MirrorHost host)

@@ -283,7 +283,9 @@ internal sealed class Promotion(
         // The time is null without a session, and 0 if the group offsets have not been copied yet.
         var groupOffsetsCopiedAtMs = session?.Sync.GroupOffsets.AppliedCheckpointTimeMs;
         var age =
-            groupOffsetsCopiedAtMs > 0 ? $"{(host.NowMs - groupOffsetsCopiedAtMs) / 1_000} s old" : "of unknown age";
+            groupOffsetsCopiedAtMs > 0
+                ? $"{(host.MonotonicMs - groupOffsetsCopiedAtMs) / 1_000} s old"
+                : "of unknown age";
         yield return $"Group offsets are {age}, so consumers may process records again. "
             + "Newer topics, groups, schemas and ACLs are missing.";
     }

@@ -44,13 +44,16 @@ internal readonly record struct FetchedBatches(
     }
 }
 
+/// <summary>A moment on both clocks: the sync time is stored, while the age of the last contact is a timeout.</summary>
+internal readonly record struct FetchTime(long UnixMs, long MonotonicMs);
+
 /// <summary>
 /// One partition's data in a successful fetch response from the cluster that is mirrored (the source).
 /// </summary>
-/// <param name="SentMs">When the request was sent.</param>
+/// <param name="Sent">When the request was sent.</param>
 /// <param name="HighWatermark">The source's high watermark.</param>
 /// <param name="Batches">Borrowed from the response.</param>
-internal readonly record struct SourceResponse(long SentMs, Offset HighWatermark, FetchedBatches Batches)
+internal readonly record struct SourceResponse(FetchTime Sent, Offset HighWatermark, FetchedBatches Batches)
 {
     /// <summary>The source's log start offset.</summary>
     public Offset LogStart { get; init; }

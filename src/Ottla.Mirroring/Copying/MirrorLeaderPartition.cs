@@ -221,7 +221,7 @@ internal sealed class MirrorLeaderPartition(
                 replica.HighWatermark,
                 replica.LastStableOffset,
                 _topic.State.IsPaused,
-                host.NowMs
+                new FetchTime(host.NowMs, host.MonotonicMs)
             );
             return status with { TopicId = _topic.Id.ToString(), DroppedUpTo = _droppedUpTo };
         }

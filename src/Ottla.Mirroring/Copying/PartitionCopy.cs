@@ -88,7 +88,7 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
     /// <summary>
     /// When the last fetch was sent whose response showed that the source has not diverged from the copy.
     /// </summary>
-    private long? _lastSuccessfulFetchMs;
+    private FetchTime? _lastSuccessfulFetch;
     private Offset? _sourceHighWatermark;
     private int _consecutiveEmptyResponses;
 
@@ -171,7 +171,7 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
         // A missed tombstone or abort marker matters only for earlier records, so an empty copy counts as in sync.
         var isCopyEmpty = localLogStart >= FetchOffset;
         if (isCopyEmpty)
-            _syncTimeMs = Math.Max(_syncTimeMs, response.SentMs);
+            _syncTimeMs = Math.Max(_syncTimeMs, response.Sent.UnixMs);
 
         // Repeated empty responses in a compacted topic mean that compaction has removed the log's last batches.
         var isCompacted = response.TombstoneRetentionMs is not null;
@@ -299,11 +299,12 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
     /// <summary>
     /// Returns the partition's status. It first advances the replicated sync time to match the given high watermark.
     /// </summary>
-    public PartitionStatus Status(Offset highWatermark, Offset lastStableOffset, bool isPaused, long nowMs)
+    public PartitionStatus Status(Offset highWatermark, Offset lastStableOffset, bool isPaused, FetchTime now)
     {
         UpdateReplicatedSyncTime(highWatermark);
         var isCopying = NotCopyingReason is null;
-        var hasRecentContact = nowMs - _lastSuccessfulFetchMs <= ContactMsMax;
+        var verifiedAgoMs = now.MonotonicMs - _lastSuccessfulFetch?.MonotonicMs;
+        var hasRecentContact = verifiedAgoMs <= ContactMsMax;
         var isCaughtUp = isCopying && FetchOffset >= _sourceHighWatermark && hasRecentContact;
         var state = CurrentState(isPaused);
         return new PartitionStatus(partition.Topic, partition.Partition, state)
@@ -311,8 +312,8 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
             EndOffset = highWatermark.Value,
             StableOffset = lastStableOffset.Value,
             SourceEndOffset = _sourceHighWatermark?.Value,
-            LagMs = isCaughtUp ? 0 : Math.Max(nowMs - _lastCaughtUpMs, 0),
-            VerifiedAgoMs = nowMs - _lastSuccessfulFetchMs,
+            LagMs = isCaughtUp ? 0 : Math.Max(now.UnixMs - _lastCaughtUpMs, 0),
+            VerifiedAgoMs = verifiedAgoMs,
             SyncedMs = _replicatedSyncTimeMs,
             Stop = StopCause,
             Skipped = _lastSkippedGap,
@@ -358,8 +359,8 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
 
     private void RecordSuccessfulFetch(in SourceResponse response)
     {
-        _catchUpTarget ??= (response.HighWatermark, response.SentMs);
-        _lastSuccessfulFetchMs = response.SentMs;
+        _catchUpTarget ??= (response.HighWatermark, response.Sent.UnixMs);
+        _lastSuccessfulFetch = response.Sent;
         SourceLogStartOffset = response.LogStart;
 
         // This leader does not know which gaps earlier leaders skipped. But they can have skipped only offsets that the
@@ -394,7 +395,7 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
         _gapFreeFromOffset = start;
 
         // In a compacted topic, the records before the gap are deleted, so no tombstone in the gap is needed.
-        _syncTimeMs = Math.Max(_syncTimeMs, response.SentMs);
+        _syncTimeMs = Math.Max(_syncTimeMs, response.Sent.UnixMs);
         RecordSuccessfulFetch(response);
         return new ImportChunk(partition, FetchOffset, response.Batches.Bytes) { Start = start };
     }
@@ -434,8 +435,8 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
         (StopCause, NotCopyingReason) = (null, null);
         // If the copy has everything that the latest fetch reported, it is complete as of that fetch. This replaces an
         // older target, and the check below accepts it at once.
-        if (FetchOffset >= _sourceHighWatermark && _lastSuccessfulFetchMs is { } lastFetchSentMs)
-            _catchUpTarget = (FetchOffset, lastFetchSentMs);
+        if (FetchOffset >= _sourceHighWatermark && _lastSuccessfulFetch is { } lastFetch)
+            _catchUpTarget = (FetchOffset, lastFetch.UnixMs);
         if (_catchUpTarget is not { } target || FetchOffset < target.End)
             return;
         _syncTimeMs = Math.Max(_syncTimeMs, target.AtMs);

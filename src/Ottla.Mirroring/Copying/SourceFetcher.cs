@@ -164,7 +164,7 @@ internal sealed class SourceFetcher(
             ? FetchByTopicName
             : _fetchByTopicIdOrName;
         var request = BuildFetchRequest(positions);
-        var sentMs = host.NowMs;
+        var sent = new FetchTime(host.NowMs, host.MonotonicMs);
         var previousReplication = _lastReplication;
         int throttleTimeMs;
         using (
@@ -188,7 +188,7 @@ internal sealed class SourceFetcher(
             await HandleResponse(
                     positions,
                     dataByPartition,
-                    sentMs,
+                    sent,
                     isSessionlessAndUnthrottled: !isInSession && throttleTimeMs == 0,
                     cancellation
                 )
@@ -211,7 +211,7 @@ internal sealed class SourceFetcher(
     private async Task HandleResponse(
         FetchPosition[] positions,
         Dictionary<TopicPartition, FetchResponse.PartitionData> dataByPartition,
-        long sentMs,
+        FetchTime sent,
         bool isSessionlessAndUnthrottled,
         CancellationToken cancellation
     )
@@ -235,7 +235,7 @@ internal sealed class SourceFetcher(
                 // them back. If the source had to return a first batch, and has returned none up to and including this
                 // partition, a limit cannot be the cause.
                 var wasUnlimited = isSessionlessAndUnthrottled && bytesSoFar == 0;
-                var replicated = await Append(position, data, sentMs, wasUnlimited, cancellation).ConfigureAwait(false);
+                var replicated = await Append(position, data, sent, wasUnlimited, cancellation).ConfigureAwait(false);
                 replications.Add(replicated);
             }
         }
@@ -253,14 +253,14 @@ internal sealed class SourceFetcher(
     private async ValueTask<Task> Append(
         FetchPosition position,
         FetchResponse.PartitionData data,
-        long sentMs,
+        FetchTime sent,
         bool wasUnlimited,
         CancellationToken cancellation
     )
     {
         var partition = position.Partition;
         var response = new SourceResponse(
-            sentMs,
+            sent,
             new Offset(data.HighWatermark),
             FetchedBatches.Of(data.Records.Memory, position.Offset)
         )

@@ -22,8 +22,8 @@ namespace Ottla.Mirroring.Syncing;
 /// leaders report that every partition is copied up to its end offset in this snapshot.
 /// </para>
 /// </remarks>
-/// <param name="BegunMs">The time before anything was read.</param>
-/// <param name="EndedMs">The time after everything was read.</param>
+/// <param name="BegunMs">The monotonic time before anything was read.</param>
+/// <param name="EndedMs">The monotonic time after everything was read.</param>
 /// <param name="Progress">
 /// The log start offsets and the groups. It has only the groups with an error, or with offsets for the copied logs.
 /// </param>

@@ -54,7 +54,7 @@ internal sealed class CheckpointReader(
     /// </param>
     private async Task<Checkpoint> Read(Func<IEnumerable<string>, Task<List<GroupOffsetsResult>>> readOffsets)
     {
-        var begunMs = host.NowMs;
+        var begunMs = host.MonotonicMs;
         var view = host.CurrentView();
         var mirroredTopics = view.TopicsCopiedBy(mirror).ToList();
         var orderedReader = new OrderedSourceReader(source.CreateFailFastOffsetReader(cancellation));
@@ -85,7 +85,16 @@ internal sealed class CheckpointReader(
         var hiddenPartitions = hiddenTopics.SelectMany(localTopic => localTopic.Partitions);
         var partitionsWithoutEndOffset = partitions.Except(ends.Offsets.Keys);
 
-        return new Checkpoint(begunMs, EndedMs: host.NowMs, progress with { Groups = groups }, ends, localTopicIds)
+        return new Checkpoint(
+            begunMs,
+            EndedMs: host.MonotonicMs,
+            progress with
+            {
+                Groups = groups,
+            },
+            ends,
+            localTopicIds
+        )
         {
             UnreadablePartitions = [.. hiddenPartitions, .. partitionsWithoutEndOffset],
             ListedGroups = listedGroups,

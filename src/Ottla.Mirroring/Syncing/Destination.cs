@@ -164,7 +164,7 @@ internal sealed class Destination(MirrorHost host) : IDisposable
     /// </summary>
     public async Task<LeaderReports> FetchLeaderReports(string mirror, CancellationToken cancellation)
     {
-        var requestedMs = host.NowMs;
+        var requestedMs = host.MonotonicMs;
         using var timeout = new CancellationTokenSource(_statusTimeout, host.Time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
         var calls = host.CurrentView()

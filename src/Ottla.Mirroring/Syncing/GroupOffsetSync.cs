@@ -47,7 +47,7 @@ internal sealed class GroupOffsetSync(SourceCluster source, Destination destinat
     public Checkpoint? LatestCheckpoint { get; private set; }
 
     /// <summary>
-    /// When the checkpoint that was last applied was read; 0 if this coordinator has applied none.
+    /// The monotonic time at which the last applied checkpoint was read; 0 if this coordinator has applied none.
     /// </summary>
     public long AppliedCheckpointTimeMs { get; private set; }
 
