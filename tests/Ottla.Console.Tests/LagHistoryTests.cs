@@ -11,6 +11,17 @@ public sealed class LagHistoryTests
     public LagHistoryTests() => _history = new LagHistory(_time);
 
     [Fact]
+    public void Sampling_continues_after_the_clock_is_set_back()
+    {
+        var time = new ManualTime { WallClockShift = TimeSpan.FromDays(1) };
+        var history = new LagHistory(time);
+        history.Add("g", 7);
+        time.WallClockShift = TimeSpan.Zero;
+        history.Add("g", 3);
+        Assert.Equal([3L], history.Add("g", lag: null).Select(point => point[1]));
+    }
+
+    [Fact]
     public void History_starts_with_the_first_sample_and_drops_points_after_an_hour()
     {
         Assert.Equal(

@@ -35,6 +35,9 @@ internal sealed class LagHistory(TimeProvider time)
 
             points.RemoveAll(point => TimestampOf(point) < now - (PointsMax * SampleIntervalMs));
 
+            // Points from a clock that was ahead would stop the sampling until this clock catches up.
+            points.RemoveAll(point => TimestampOf(point) > now);
+
             // A point is stored only once per interval, but the result always ends with the current lag.
             if (points.Count == 0 || now - TimestampOf(points[^1]) >= SampleIntervalMs)
                 points.Add([now, currentLag]);

@@ -1,6 +1,7 @@
 using Ottla.Client.Clusters;
 using Ottla.Console.Clusters;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime;
 using Ottla.Runtime.Text;
 
 namespace Ottla.Console.Live;
@@ -35,7 +36,7 @@ internal sealed class ClusterEventDetector(TimeProvider time)
         var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
         lock (_events)
         {
-            if (_previous is not null && nowMs - _previousAtMs <= ObservationGapMsMax)
+            if (_previous is not null && time.MonotonicMs() - _previousAtMs <= ObservationGapMsMax)
                 _events.InsertRange(
                     0,
                     Compare(_previous, metadata).Select(change => new ClusterEvent(nowMs, change.Text, change.IsBad))
@@ -43,7 +44,7 @@ internal sealed class ClusterEventDetector(TimeProvider time)
             if (_events.Count > EventsMax)
                 _events.RemoveRange(EventsMax, _events.Count - EventsMax);
             _previous = metadata;
-            _previousAtMs = nowMs;
+            _previousAtMs = time.MonotonicMs();
         }
     }
 

@@ -33,7 +33,7 @@ internal sealed class LoginRateLimiter(TimeProvider time)
                 || failures.Count < FailuresBeforeDelay
             )
                 return TimeSpan.Zero;
-            var left = failures.LastFailureAt + RetryDelay - time.GetUtcNow();
+            var left = RetryDelay - time.GetElapsedTime(failures.LastFailureTimestamp);
             return left > TimeSpan.Zero ? left : TimeSpan.Zero;
         }
     }
@@ -42,13 +42,14 @@ internal sealed class LoginRateLimiter(TimeProvider time)
     {
         lock (_lock)
         {
-            var (key, now) = (AddressKey(address), time.GetUtcNow());
+            var (key, now) = (AddressKey(address), time.GetTimestamp());
             var isKnown = _failuresByAddress.TryGetValue(key, out var failures);
-            var hasRecentFailures = isKnown && now - failures.LastFailureAt < FailureRetention;
+            var hasRecentFailures =
+                isKnown && time.GetElapsedTime(failures.LastFailureTimestamp, now) < FailureRetention;
             var previous = hasRecentFailures ? failures : default;
             if (!isKnown && _failuresByAddress.Count == AddressesMax)
             {
-                var oldest = _failuresByAddress.MinBy(entry => entry.Value.LastFailureAt);
+                var oldest = _failuresByAddress.MinBy(entry => entry.Value.LastFailureTimestamp);
                 _failuresByAddress.Remove(oldest.Key);
             }
 
@@ -102,7 +103,7 @@ internal sealed class LoginRateLimiter(TimeProvider time)
     /// </param>
     private readonly record struct Failures(
         int Count,
-        DateTimeOffset LastFailureAt,
+        long LastFailureTimestamp,
         int LastUserHash,
         int CountOfLastUser
     );

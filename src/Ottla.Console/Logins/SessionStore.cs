@@ -30,7 +30,7 @@ internal sealed class SessionStore(TimeProvider time)
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromHours(8);
 
     private readonly Lock _lock = new();
-    private readonly Dictionary<string, (Session Session, DateTimeOffset Seen)> _sessions = [];
+    private readonly Dictionary<string, (Session Session, long SeenTimestamp)> _sessions = [];
 
     /// <summary>Adds a session and returns its token.</summary>
     public string Begin(Session session)
@@ -43,11 +43,11 @@ internal sealed class SessionStore(TimeProvider time)
                 var counts = _sessions.Values.CountBy(entry => entry.Session.User).ToDictionary();
 
                 // Order by the user's number of sessions, descending, and then by last use.
-                var evicted = _sessions.MinBy(entry => (-counts[entry.Value.Session.User], entry.Value.Seen));
+                var evicted = _sessions.MinBy(entry => (-counts[entry.Value.Session.User], entry.Value.SeenTimestamp));
                 End(evicted.Key);
             }
 
-            _sessions.Add(token, (session, time.GetUtcNow()));
+            _sessions.Add(token, (session, time.GetTimestamp()));
         }
 
         return token;
@@ -62,14 +62,14 @@ internal sealed class SessionStore(TimeProvider time)
         {
             if (!_sessions.TryGetValue(token, out var session))
                 return null;
-            var now = time.GetUtcNow();
-            if (now - session.Seen > IdleTimeout)
+            var now = time.GetTimestamp();
+            if (time.GetElapsedTime(session.SeenTimestamp, now) > IdleTimeout)
             {
                 End(token);
                 return null;
             }
 
-            _sessions[token] = session with { Seen = now };
+            _sessions[token] = session with { SeenTimestamp = now };
             return session.Session;
         }
     }

@@ -34,6 +34,17 @@ public sealed class LoginRateLimiterTests
     }
 
     [Fact]
+    public void A_clock_that_is_set_back_does_not_prolong_the_wait()
+    {
+        var time = new ManualTime();
+        var limiter = new LoginRateLimiter(time);
+        for (var attempt = 0; attempt < 5; attempt++)
+            limiter.RecordFailure(FailingAddress, "admin");
+        time.WallClockShift = TimeSpan.FromDays(-1);
+        Assert.Equal(TimeSpan.FromMinutes(1), limiter.RemainingDelay(FailingAddress));
+    }
+
+    [Fact]
     public void The_failure_count_resets_after_a_successful_login_or_an_hour()
     {
         for (var attempt = 0; attempt < 5; attempt++)

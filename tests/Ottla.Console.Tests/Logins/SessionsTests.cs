@@ -25,6 +25,19 @@ public sealed class SessionsTests
     }
 
     [Fact]
+    public void The_wall_clock_neither_ends_nor_prolongs_a_session()
+    {
+        var time = new ManualTime();
+        var sessions = new SessionStore(time);
+        var token = sessions.Begin(new("alice", null!, null));
+        time.WallClockShift = TimeSpan.FromDays(1);
+        Assert.NotNull(sessions.Find(token));
+        time.WallClockShift = TimeSpan.Zero;
+        time.Advance(EightHoursMs + 1);
+        Assert.Null(sessions.Find(token));
+    }
+
+    [Fact]
     public void At_the_limit_the_user_with_the_most_sessions_loses_the_oldest()
     {
         var first = Begin("first");
