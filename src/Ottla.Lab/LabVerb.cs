@@ -351,10 +351,10 @@ public sealed class LabVerb(
     /// </summary>
     private static async Task<bool> WaitForAllNodes(LabCluster cluster, ClusterProbe probe, CliContext context)
     {
-        var deadline = context.Time.GetUtcNow() + StartTimeout;
+        var started = context.Time.GetTimestamp();
         var addresses = cluster.Plan.Nodes.Select(node => node.Address).ToList();
         bool IsInterrupted() => context.Cancelled.IsCancellationRequested || cluster.QuitRequested.IsCompleted;
-        while (context.Time.GetUtcNow() < deadline && !IsInterrupted())
+        while (context.Time.GetElapsedTime(started) < StartTimeout && !IsInterrupted())
         {
             if (cluster.Nodes.Any(node => node.State == NodeState.Ended))
                 return false;

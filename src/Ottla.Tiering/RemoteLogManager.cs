@@ -1,6 +1,7 @@
 using System.Globalization;
 using Ottla.Metadata.Image;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime;
 using Ottla.Runtime.Loops;
 using Ottla.Tiering.Leading;
 using Ottla.Tiering.Metadata;
@@ -98,7 +99,7 @@ public sealed class RemoteLogManager : IAsyncDisposable
             Activity.Forget(topic.Name);
         // Without the metadata topic, no remote segments exist that would have to be deleted.
         if (_metadata.Topic is not null)
-            _deletedTopicCleaner.RecordDeletion(topic, _host.NowMs);
+            _deletedTopicCleaner.RecordDeletion(topic, _host.Time.MonotonicMs());
     }
 
     /// <summary>Abandons running reads and copies; the next leader repeats the copies.</summary>
@@ -228,7 +229,7 @@ public sealed class RemoteLogManager : IAsyncDisposable
             StartIfIdle(_deleteTasks, key, () => _deletedTopicCleaner.Delete(key, metadataTopic));
         }
 
-        _deletedTopicCleaner.ForgetOldDeletions(partitions, _host.NowMs);
+        _deletedTopicCleaner.ForgetOldDeletions(partitions, _host.Time.MonotonicMs());
     }
 
     private static void RemoveCompleted(Dictionary<PartitionKey, Task> tasks)

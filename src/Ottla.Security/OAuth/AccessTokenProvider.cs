@@ -142,7 +142,7 @@ internal sealed class AccessTokenProvider
             }
 
             // The logins of many connections must not add to the load of a provider that is failing.
-            var isBackingOff = _latestRenewal is { IsFaulted: true } && _environment.UnixMs < _retryAtMs;
+            var isBackingOff = _latestRenewal is { IsFaulted: true } && _environment.Time.MonotonicMs() < _retryAtMs;
             if (isBackingOff || IsRenewalRunning)
                 return _latestRenewal!;
             _latestRenewal = Renew();
@@ -243,7 +243,7 @@ internal sealed class AccessTokenProvider
             {
                 _consecutiveFailures++;
                 var backoff = ExponentialDelay.After(_consecutiveFailures, BackoffMin, BackoffMax);
-                _retryAtMs = _environment.UnixMs + (long)backoff.TotalMilliseconds;
+                _retryAtMs = _environment.Time.MonotonicMs() + (long)backoff.TotalMilliseconds;
                 ScheduleRenewal(backoff);
             }
 
