@@ -299,7 +299,9 @@ internal sealed class NodeDirectories : IDisposable
             SessionTimeoutMs = settings.Registration.SessionTimeoutMs,
             UncleanElectionIntervalMs = settings.Elections.UncleanIntervalMs,
             RebalanceEnable = settings.Elections.RebalanceEnable,
-            ImbalanceCheckIntervalMs = settings.Elections.ImbalanceCheckIntervalSeconds * 1000,
+            ImbalanceCheckIntervalMs = long.CreateSaturating(
+                (Int128)settings.Elections.ImbalanceCheckIntervalSeconds * 1000
+            ),
             Balancer = settings.Node.Balancer,
             IdleIntervalMs = settings.MetadataLog.MaxIdleIntervalMs,
         };

@@ -2,6 +2,7 @@ using Ottla.Metadata.Control.Balancer;
 using Ottla.Metadata.Image;
 using Ottla.Metadata.Records;
 using Ottla.Protocol.MetadataRecords;
+using Ottla.Runtime.Loops;
 
 namespace Ottla.Metadata.Control;
 
@@ -33,8 +34,8 @@ public sealed class PeriodicControl
         _state = state;
         _heartbeats = heartbeats;
         _balancer = balancer;
-        _nextUncleanElectionMs = state.NowMs + state.Settings.UncleanElectionIntervalMs;
-        _nextPreferredElectionMs = state.NowMs + state.Settings.ImbalanceCheckIntervalMs;
+        _nextUncleanElectionMs = TimerWait.After(state.NowMs, state.Settings.UncleanElectionIntervalMs);
+        _nextPreferredElectionMs = TimerWait.After(state.NowMs, state.Settings.ImbalanceCheckIntervalMs);
     }
 
     /// <summary>
@@ -142,7 +143,7 @@ public sealed class PeriodicControl
     )
     {
         var records = new List<VersionedRecord>();
-        nextRunMs = _state.NowMs + intervalMs;
+        nextRunMs = TimerWait.After(_state.NowMs, intervalMs);
         foreach (var topic in _state.Image.Topics.ById.Values)
         {
             for (var partitionIndex = 0; partitionIndex < topic.PartitionCount; partitionIndex++)

@@ -1,40 +1,166 @@
-using Ottla.Configuration.Catalogs;
-using Ottla.Configuration.Definitions;
+using Ottla.Broker.Shares.InFlight;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Files;
 using Ottla.TestSupport.Nodes;
 
 namespace Ottla.Broker.Tests.Nodes;
 
 /// <summary>
-/// Every duration config must work at its maximum, because operators use the largest value to mean "never".
+/// Every duration config must work at its maximum, because operators use the largest value to mean "never". They also
+/// use values of many years, which overflow nothing but exceed the range of a timer.
 /// </summary>
 public sealed class ExtremeConfigsTests
 {
-    [Fact]
-    public async Task A_node_works_with_every_duration_at_its_maximum()
+    private const long TenYearsMs = 3_650 * 86_400_000L;
+    private const sbyte GroupResource = 32;
+
+    /// <summary>These delay or reject the requests of groups, as they are meant to.</summary>
+    private static readonly string[] _stopGroups =
+    [
+        "group.coordinator.append.linger.ms",
+        "share.coordinator.append.linger.ms",
+        "group.initial.rebalance.delay.ms",
+        "group.min.session.timeout.ms",
+    ];
+
+    /// <summary>With these, a node never repeats a request that failed because another node was not ready.</summary>
+    private static readonly string[] _stopRetries =
+    [
+        "controller.quorum.election.backoff.max.ms",
+        "controller.quorum.election.timeout.ms",
+        "controller.quorum.retry.backoff.ms",
+        "replica.fetch.backoff.ms",
+    ];
+
+    private static readonly (string, string)[] _smallInternalTopics =
+    [
+        ("offsets.topic.num.partitions", "1"),
+        ("offsets.topic.replication.factor", "1"),
+        ("transaction.state.log.num.partitions", "1"),
+        ("transaction.state.log.replication.factor", "1"),
+        ("transaction.state.log.min.isr", "1"),
+    ];
+
+    private readonly SpinDetector _time = new();
+
+    [Theory]
+    [InlineData(long.MaxValue)]
+    [InlineData(TenYearsMs)]
+    public async Task A_node_serves_records_with_every_duration_at_its_maximum(long limit)
     {
-        await using var node = await TestNode.Start(MaximumDurations());
+        var configs = new DurationConfigs(limit).OfNode(DurationConfigs.NodeNames);
+        Assert.Empty(DurationConfigs.NodeNames.Except(configs.Select(config => config.Name)));
+        await using var node = await TestNode.Start(new MemoryFileSystem(), _time, configs);
         using var client = await node.Connect();
         var topic = await client.CreateTopic("events");
         await client.Produce(topic, Batch.Of("one"));
+        await _time.AssertIdle();
         Assert.Equal(["one"], await client.Values(topic));
     }
 
-    // Group configs are skipped, because their durations constrain each other.
-    private static (string, string)[] MaximumDurations()
+    [Theory]
+    [InlineData(long.MaxValue)]
+    [InlineData(TenYearsMs)]
+    public async Task Groups_and_transactions_work_with_the_largest_durations_of_nodes_topics_and_groups(long limit)
     {
-        var configs = new List<(string, string)>();
-        foreach (var definition in BrokerConfigs.Catalog.All)
+        var durations = new DurationConfigs(limit);
+        var configs = durations.OfNode(DurationConfigs.NodeNames.Except(_stopGroups));
+        var files = new MemoryFileSystem();
+        await using var node = await TestNode.Start(files, _time, [.. _smallInternalTopics, .. configs]);
+        using var client = await node.Connect();
+        var topic = await client.CreateTopic("events", partitions: 1, durations.OfTopic);
+        foreach (var group in (string[])["consumers", "workers", "streams"])
         {
-            if (
-                !definition.Name.EndsWith(".ms", StringComparison.Ordinal)
-                || definition.Name.StartsWith("group.", StringComparison.Ordinal)
-            )
-                continue;
-            var text = definition.Type == ConfigType.Int ? "2147483647" : "9223372036854775807";
-            if (definition.TryParse(text, out _, out _))
-                configs.Add((definition.Name, text));
+            foreach (var (name, value) in durations.OfGroup(configs))
+                await client.SetConfig(GroupResource, group, name, value);
         }
 
-        return [.. configs];
+        await UseAllCoordinators(node, client, topic);
+
+        await _time.AssertIdle();
+        Assert.Single(files.List("/data/events-0"), file => file.Name.EndsWith(".log", StringComparison.Ordinal));
+        Assert.DoesNotContain("events", ReadIfExists(files, "/data/replication-offset-checkpoint"));
+        Assert.Equal(1, await CommittedOffset(client));
     }
+
+    /// <summary>One large value can hide the effect of another, as that of `log.initial.task.delay.ms` does.</summary>
+    [Fact, Long]
+    public async Task Groups_and_transactions_work_with_each_duration_alone_at_its_maximum()
+    {
+        var durations = new DurationConfigs(long.MaxValue);
+        var configs = DurationConfigs.NodeNames.Except(_stopGroups).SelectMany(name => durations.OfNode([name]));
+        await Assert.AllAsync(configs, async config =>
+        {
+            await using var node = await TestNode.Start([.. _smallInternalTopics, config]);
+            using var client = await node.Connect();
+            await UseAllCoordinators(node, client, await client.CreateTopic("events"));
+            Assert.Equal(1, await CommittedOffset(client));
+        });
+    }
+
+    [Theory]
+    [InlineData(long.MaxValue)]
+    [InlineData(TenYearsMs)]
+    public async Task A_cluster_with_the_largest_durations_replicates_and_moves_no_leader(long limit)
+    {
+        var configs = new DurationConfigs(limit).OfNode(DurationConfigs.NodeNames.Except(_stopRetries));
+        string[] roles = ["controller", "controller", "broker", "broker"];
+        await using var cluster = await TestCluster.Start(roles, _time, configs);
+        using var client = await cluster.Connect(4);
+        var topic = await client.CreateTopicOn("events", [3, 4]);
+
+        await cluster.Stop(3);
+        await cluster.Start(3);
+        await TestWait.Until(ProduceAndDescribe, state => state.IsrNodes.Count == 2);
+        Assert.Equal(ErrorCode.None, (await client.Produce(topic, Batch.Of("last"))).ErrorCode);
+
+        await _time.AssertIdle();
+        Assert.Equal(4, (await client.FirstPartitionOf("events")).LeaderId);
+        Assert.Contains("last", await client.Values(topic));
+
+        // A follower joins the ISR with its next fetch, and only a record ends the wait of its current one.
+        async Task<MetadataResponse.MetadataResponsePartition> ProduceAndDescribe()
+        {
+            await client.Produce(topic, Batch.Of("one"), acks: 1);
+            return await client.FirstPartitionOf("events");
+        }
+    }
+
+    /// <summary>Writes a record in a transaction, joins a group of each type, and processes the record.</summary>
+    private static async Task UseAllCoordinators(TestNode node, WireClient client, Topic topic)
+    {
+        var requests = new StateRequests(client, topic);
+        await TransactionClient.FindCoordinator(client, "classic", kind: 0);
+        Assert.Equal(ErrorCode.None, await requests.Create("commit", 0));
+        var joined = await TestWait.Until(
+            () => requests.JoinAlone("classic"),
+            response => response.ErrorCode != ErrorCode.CoordinatorLoadInProgress
+        );
+        Assert.Equal(ErrorCode.None, await requests.Assign("classic", joined, bytes: 1));
+        Assert.Equal(ErrorCode.None, await requests.Send("consumer group", 0, "consumers"));
+        Assert.Equal(ErrorCode.None, await requests.Send("streams group", 0, "streams"));
+
+        await TransactionClient.FindCoordinator(client, "writer");
+        var producer = new TransactionClient(client, "writer");
+        await producer.Init();
+        Assert.Equal(ErrorCode.None, await producer.Produce(client, topic, partition: 0, "one"));
+        await producer.End(commits: true);
+        await TestWait.Until(() => TransactionClient.FetchCommitted(client, topic), data => data.LastStableOffset == 2);
+
+        await ShareClient.CreateGroup(client, "workers", topic, ("share.auto.offset.reset", "earliest"));
+        using var worker = await ShareClient.Connect(node, "workers", "worker", topic);
+        Assert.StartsWith("0-", await worker.Take(), StringComparison.Ordinal);
+        Assert.Equal(ErrorCode.None, await worker.Acknowledge(0, 0, AcknowledgeType.Accept));
+    }
+
+    private static async Task<long> CommittedOffset(WireClient client)
+    {
+        var request = new OffsetFetchRequest { Groups = [new() { GroupId = "item-0", Topics = null }] };
+        var group = (await client.Call<OffsetFetchResponse>(request, 9)).Groups[0];
+        return Assert.Single(group.Topics).Partitions[0].CommittedOffset;
+    }
+
+    private static string ReadIfExists(MemoryFileSystem files, string path) =>
+        files.FileExists(path) ? System.Text.Encoding.ASCII.GetString(files.ReadAll(path, 1 << 20)) : "";
 }

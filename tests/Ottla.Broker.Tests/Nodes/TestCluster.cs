@@ -30,7 +30,7 @@ internal sealed class TestCluster : IAsyncDisposable
     private readonly Dictionary<int, string> _roles;
     private readonly (string Name, string Value)[] _configs;
 
-    private TestCluster(Dictionary<int, string> roles, (string Name, string Value)[] configs)
+    private TestCluster(Dictionary<int, string> roles, TimeProvider time, (string Name, string Value)[] configs)
     {
         (_roles, _configs) = (roles, configs);
         _logs = new LogSink(TimeProvider.System, LogLevel.Warning, _lines);
@@ -38,14 +38,7 @@ internal sealed class TestCluster : IAsyncDisposable
         {
             if (role.Contains("controller"))
                 _controllerPorts[id] = _network.ReservePort(id);
-            _nodes[id] = new EmbeddedNode(
-                id,
-                new MemoryFileSystem(),
-                _network,
-                TimeProvider.System,
-                _logs,
-                _faults.Enqueue
-            )
+            _nodes[id] = new EmbeddedNode(id, new MemoryFileSystem(), _network, time, _logs, _faults.Enqueue)
             {
                 DecorateConnection = (port, stream) =>
                     _controllerPorts.ContainsValue(port) ? stream : new CountingStream(this, id, stream),
@@ -66,9 +59,17 @@ internal sealed class TestCluster : IAsyncDisposable
     /// <summary>Starts one node per entry of <paramref name="roles"/>, with IDs from 1.</summary>
     /// <param name="roles">The `process.roles` of each node.</param>
     /// <param name="configs">Configs for all nodes. `NAME@2` applies only to node 2.</param>
-    public static async Task<TestCluster> Start(string[] roles, params (string Name, string Value)[] configs)
+    public static Task<TestCluster> Start(string[] roles, params (string Name, string Value)[] configs) =>
+        Start(roles, TimeProvider.System, configs);
+
+    public static async Task<TestCluster> Start(
+        string[] roles,
+        TimeProvider time,
+        params (string Name, string Value)[] configs
+    )
     {
-        var cluster = new TestCluster(roles.Index().ToDictionary(role => role.Index + 1, role => role.Item), configs);
+        var rolesById = roles.Index().ToDictionary(role => role.Index + 1, role => role.Item);
+        var cluster = new TestCluster(rolesById, time, configs);
         await Task.WhenAll(cluster._roles.Keys.Select(cluster.Start));
         return cluster;
     }

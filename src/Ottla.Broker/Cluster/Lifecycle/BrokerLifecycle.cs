@@ -3,6 +3,7 @@ using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 using Ottla.Runtime;
+using Ottla.Runtime.Loops;
 
 namespace Ottla.Broker.Cluster.Lifecycle;
 
@@ -263,7 +264,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
         if (_offlineDirectories.Contains(directory))
             return;
         _offlineDirectories.Add(directory);
-        _unreportedDirectoryFailures.Add((directory, now + settings.DirectoryFailureTimeoutMs));
+        _unreportedDirectoryFailures.Add((directory, TimerWait.After(now, settings.DirectoryFailureTimeoutMs)));
         _hasUrgentChange = true;
     }
 

@@ -320,7 +320,7 @@ internal sealed partial class BrokerMembership : IDisposable
         if (at == _timerDeadlineMs)
             return;
         _timerDeadlineMs = at;
-        var dueTime = at == long.MaxValue ? Timeout.InfiniteTimeSpan : TimeSpan.FromMilliseconds(Math.Max(0, at - now));
+        var dueTime = at == long.MaxValue ? Timeout.InfiniteTimeSpan : TimerWait.OfMs(at - now);
         _timer.Change(dueTime, Timeout.InfiniteTimeSpan);
     }
 

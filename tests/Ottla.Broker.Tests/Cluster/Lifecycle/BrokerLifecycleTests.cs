@@ -203,6 +203,16 @@ public sealed class BrokerLifecycleTests
     }
 
     [Fact]
+    public void With_the_largest_timeout_an_unreported_directory_failure_does_not_stop_the_broker()
+    {
+        var broker = New(settings => settings with { DirectoryFailureTimeoutMs = long.MaxValue });
+        broker.Step(new LifecycleInput.Started(), 1);
+        List<LifecycleOutput> outputs = [.. broker.Step(new LifecycleInput.DirectoryFailed(Disk), 2)];
+        outputs.AddRange(broker.Step(new LifecycleInput.TimePassed(), 3));
+        Assert.Empty(outputs.OfType<LifecycleOutput.FatalError>());
+    }
+
+    [Fact]
     public void A_reported_directory_failure_does_not_stop_the_broker()
     {
         StartUnfenced();
