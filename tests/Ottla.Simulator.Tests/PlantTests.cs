@@ -43,6 +43,7 @@ public sealed class PlantTests
     [InlineData("DuplicatesWritten")]
     [InlineData("OvertakenRetriesRefused", 1, "Silence")]
     [InlineData("PipelineReorders")]
+    [InlineData("LogSchedulesOnWallClock", 2, "Clock")]
     [InlineData("SequencesForgotten", 2)]
     [InlineData("OpenTransactionsVisible")]
     [InlineData("AbortsForgotten")]

@@ -105,7 +105,15 @@ internal sealed class ClusterNode(
     public IReadOnlyList<PartitionLog> LogsAtStop { get; private set; } = [];
 
     /// <summary>How far the machine's clock is wrong.</summary>
-    public TimeSpan Skew { get; set; }
+    public TimeSpan Skew
+    {
+        get;
+        set
+        {
+            field = value;
+            simulation.Trace.Add(simulation.Now, "has another time", Host, value.ToString());
+        }
+    }
 
     public bool IsDiskSlow { get; set; }
 

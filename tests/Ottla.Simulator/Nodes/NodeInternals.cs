@@ -23,6 +23,8 @@ internal static class NodeInternals
 
         public IEnumerable<Log.Directories.LogDirectory> Directories => RoleOf(server).Storage.Logs.All;
 
+        public IEnumerable<Log.Directories.HostedLog> HostedLogs => RoleOf(server).Storage.Logs.Logs;
+
         public NodeHealth Health => MemberOf(server).Health;
 
         public Registry.RegistryService Registry => RoleOf(server).Registry.GetOrCreateService();

@@ -254,6 +254,9 @@ internal enum Plant
     /// <summary>A replica that has rejoined the ISR of an idle partition keeps its lost end.</summary>
     IdleLostEndStays,
 
+    /// <summary>The schedules of the log directories follow the wall clock.</summary>
+    LogSchedulesOnWallClock,
+
     /// <summary>The responses of two pipelined Produce requests change places.</summary>
     PipelineReorders,
 

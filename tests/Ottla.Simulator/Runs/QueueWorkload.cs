@@ -66,7 +66,7 @@ internal sealed class QueueWorkload
             ("group.share.min.heartbeat.interval.ms", "1000"),
             ("group.share.heartbeat.interval.ms", "1000"),
             // A dead letter has its writer's time, and two brokers' clocks can be wrong in opposite directions.
-            ("log.message.timestamp.after.max.ms", $"{2 * MachineFaults.ClockStepMinutesMax * 60_000}"),
+            ("log.message.timestamp.after.max.ms", $"{2 * MachineFaults.ClockLeapMinutesMax * 60_000}"),
         ];
 
     public static IEnumerable<TopicPartition> All =>

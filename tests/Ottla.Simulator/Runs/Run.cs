@@ -444,6 +444,10 @@ internal sealed class Run : IDisposable
         if (!await VerifyConvergence().ConfigureAwait(false))
             return;
         await _simulation.Delay(CheckpointMs).ConfigureAwait(false);
+        if (
+            !await Ends(() => Task.FromResult(MaintenanceChecker.FindPendingTask(_cluster.Nodes))).ConfigureAwait(false)
+        )
+            return;
         await _faults.RestartAll().ConfigureAwait(false);
         if (
             !await Within(HealMsMax, _checker.IsHealthy, () =>

@@ -15,6 +15,7 @@ using Ottla.Broker.Shares.InFlight;
 using Ottla.Broker.Transactions;
 using Ottla.Broker.Wiring;
 using Ottla.Configuration.Changes;
+using Ottla.Log;
 using Ottla.Log.Appending;
 using Ottla.Log.Compaction;
 using Ottla.Log.Directories;
@@ -99,6 +100,11 @@ internal static class CodeFaults
         {
             And = Patch.After<InSyncReplicas>("IsIsrEligible", typeof(QuorumFaults), nameof(QuorumFaults.Yes)),
         },
+        [Plant.LogSchedulesOnWallClock] = Patch.After<LogContext>(
+            $"get_{nameof(LogContext.ElapsedMs)}",
+            typeof(LogFaults),
+            nameof(LogFaults.WallClock)
+        ),
         [Plant.UncleanLeader] = Patch.After<PartitionChangeBuilder>(
             "ChooseLeader",
             typeof(QuorumFaults),

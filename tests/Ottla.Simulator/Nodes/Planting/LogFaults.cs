@@ -45,6 +45,8 @@ internal static class LogFaults
         return false;
     }
 
+    public static void WallClock(ref long __result, LogContext __instance) => __result = __instance.NowMs;
+
     public static void NoDuplicate(ref ProducedBatch? __result) => __result = null;
 
     public static void OnlyLastFive(ref ProducedBatch? __result, ref ProducerEntry entry)

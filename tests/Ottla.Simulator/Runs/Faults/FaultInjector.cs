@@ -54,7 +54,7 @@ internal sealed class FaultInjector
             (FaultKind.Kill, _machines.Kill),
             (FaultKind.Stop, _machines.Stop),
             (FaultKind.Freeze, _machines.Freeze),
-            (FaultKind.Clock, _machines.StepClock),
+            (FaultKind.Clock, Either(_machines.StepClock, _machines.LeapAndCorrectClock)),
             (FaultKind.Election, _machines.BreakElection),
             (FaultKind.Power, Exclusive(_machines.LosePower)),
             (FaultKind.Blackout, Exclusive(cluster.Layout.FlushesRecords ? _machines.Blackout : _machines.LosePower)),

@@ -12,6 +12,9 @@ internal sealed class MachineFaults(Simulation simulation, Cluster cluster)
     /// </summary>
     public const int ClockStepMinutesMax = 55;
 
+    /// <summary>It exceeds `producer.id.expiration.ms`, but not the retention of records and offsets.</summary>
+    public const int ClockLeapMinutesMax = 3 * 24 * 60;
+
     private const int LossesMax = 3;
     private const int BlackoutMsMax = 2_000;
     private const int StopMsMax = 15_000;
@@ -112,8 +115,16 @@ internal sealed class MachineFaults(Simulation simulation, Cluster cluster)
     {
         var node = cluster.Pick(random);
         node.Skew = TimeSpan.FromMinutes(random.Next(-ClockStepMinutesMax, ClockStepMinutesMax));
-        simulation.Trace.Add(simulation.Now, "has another time", node.Host, node.Skew.ToString());
         return Task.CompletedTask;
+    }
+
+    /// <summary>Sets a machine's clock far ahead, and corrects it a moment later.</summary>
+    public async Task LeapAndCorrectClock(Random random)
+    {
+        var node = cluster.Pick(random);
+        node.Skew = TimeSpan.FromMinutes(random.Next(ClockStepMinutesMax, ClockLeapMinutesMax));
+        await simulation.Delay(random.NextDurationMs()).ConfigureAwait(false);
+        node.Skew = TimeSpan.Zero;
     }
 
     public async Task Stop(Random random)
