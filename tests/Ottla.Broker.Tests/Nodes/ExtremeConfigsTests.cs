@@ -102,20 +102,37 @@ public sealed class ExtremeConfigsTests
     [Theory]
     [InlineData(long.MaxValue)]
     [InlineData(TenYearsMs)]
-    public async Task A_cluster_with_the_largest_durations_replicates_and_moves_no_leader(long limit)
+    public Task A_cluster_with_the_largest_durations_replicates_and_moves_no_leader(long limit) =>
+        RestartPreferredLeader(new DurationConfigs(limit).OfNode(DurationConfigs.NodeNames.Except(_stopRetries)));
+
+    [Fact]
+    public Task The_largest_imbalance_check_interval_moves_no_leader() =>
+        RestartPreferredLeader([("leader.imbalance.check.interval.seconds", $"{long.MaxValue}")]);
+
+    [Fact, Long]
+    public Task A_cluster_replicates_and_moves_no_leader_with_each_64_bit_duration_alone_at_its_maximum()
     {
-        var configs = new DurationConfigs(limit).OfNode(DurationConfigs.NodeNames.Except(_stopRetries));
+        var durations = new DurationConfigs(long.MaxValue);
+        var configs = DurationConfigs.NodeNames.SelectMany(name => durations.OfNode([name]));
+        var longConfigs = configs.Where(config => config.Value == $"{long.MaxValue}");
+        return Assert.AllAsync(longConfigs, config => RestartPreferredLeader([config]));
+    }
+
+    /// <summary>Checks that the restarted broker catches up and stays a follower, and that no node spins.</summary>
+    private static async Task RestartPreferredLeader((string Name, string Value)[] configs)
+    {
+        var time = new SpinDetector();
         string[] roles = ["controller", "controller", "broker", "broker"];
-        await using var cluster = await TestCluster.Start(roles, _time, configs);
+        await using var cluster = await TestCluster.Start(roles, time, configs);
         using var client = await cluster.Connect(4);
         var topic = await client.CreateTopicOn("events", [3, 4]);
 
         await cluster.Stop(3);
         await cluster.Start(3);
-        await TestWait.Until(ProduceAndDescribe, state => state.IsrNodes.Count == 2);
+        await TestWait.Until(ProduceAndDescribe, state => state is { LeaderEpoch: > 0, IsrNodes.Count: 2 });
         Assert.Equal(ErrorCode.None, (await client.Produce(topic, Batch.Of("last"))).ErrorCode);
 
-        await _time.AssertIdle();
+        await time.AssertIdle();
         Assert.Equal(4, (await client.FirstPartitionOf("events")).LeaderId);
         Assert.Contains("last", await client.Values(topic));
 
