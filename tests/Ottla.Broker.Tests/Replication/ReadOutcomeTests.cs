@@ -9,7 +9,6 @@ using Ottla.Log.Appending;
 using Ottla.Log.Segments;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Messages;
-using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Files;
 using Ottla.TestSupport.Nodes;
 
