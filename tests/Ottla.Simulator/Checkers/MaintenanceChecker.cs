@@ -28,7 +28,8 @@ internal static class MaintenanceChecker
 
     private static string? FindPendingTask(MemoryFileSystem disk, HostedLog hosted)
     {
-        if (hosted.Log.DeletableSegments(hosted.HighWatermark) > 0)
+        // A tiered log keeps its expired segments until they are copied, which a pause of tiering can prevent.
+        if (!hosted.Log.Settings.CopiesToRemote && hosted.Log.DeletableSegments(hosted.HighWatermark) > 0)
             return $"applied retention to {hosted.Partition}";
         if (!IsHighWatermarkCheckpointed(disk, hosted))
             return $"checkpointed the high watermark of {hosted.Partition}";

@@ -1,3 +1,4 @@
+using Ottla.Broker.Cluster;
 using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Histories;
@@ -15,6 +16,9 @@ internal sealed class SmallSegments(ITestEnvironment environment)
     /// <summary>A segment must hold the largest batch, which in a coordinator's topic has many records.</summary>
     private const int InternalTopicBytes = 3_000;
 
+    /// <summary>A share snapshot is one record with all ranges of its in-flight window.</summary>
+    private const int ShareStateBytes = 20_000;
+
     private const int RetryMs = 1_000;
 
     /// <summary>For a topic whose batches have up to about 200 bytes.</summary>
@@ -27,9 +31,10 @@ internal sealed class SmallSegments(ITestEnvironment environment)
     {
         var (options, platform) = environment.Client($"resizes-{topic}");
         using var admin = new AdminClient(options, platform);
+        var bytes = topic == TopicNames.ShareGroupState ? ShareStateBytes : InternalTopicBytes;
         var changes = new Dictionary<ConfigResource, IReadOnlyList<ConfigChange>>
         {
-            [new(ConfigResourceType.Topic, topic)] = [new(Config, ConfigOperation.Set, $"{InternalTopicBytes}")],
+            [new(ConfigResourceType.Topic, topic)] = [new(Config, ConfigOperation.Set, $"{bytes}")],
         };
         while (true)
         {
