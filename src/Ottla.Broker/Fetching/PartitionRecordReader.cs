@@ -1,7 +1,9 @@
 using Ottla.Broker.Replication;
 using Ottla.Log;
 using Ottla.Log.Directories;
+using Ottla.Log.Importing;
 using Ottla.Log.Segments;
+using Ottla.Protocol.Batches;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
@@ -156,6 +158,13 @@ internal struct PartitionRecordReader(FetchSource source, PartitionFinder finder
 
             if (slice.Error != ErrorCode.None)
                 return ErrorResponse(slice.Error);
+            if (slice.Outcome == ReadOutcome.Gap && source.IsFollower)
+            {
+                if (TryAddNotice(response, partition, log, from, removalVersion))
+                    response.Records = new Records(CreateLastBatchOfGap(log, gapEnd: slice.NextOffset));
+                return response;
+            }
+
             if (slice.Records is not { } range)
                 return response;
             var needsNotice = source.IsFollower || source.IsRepair;
@@ -174,6 +183,17 @@ internal struct PartitionRecordReader(FetchSource source, PartitionFinder finder
             SetRecords(response, range, transactions);
             return response;
         }
+    }
+
+    /// <summary>
+    /// Only a batch can take a follower to the end of a log that ends with a gap, and into the ISR. This is the emptied
+    /// batch that the cleaner leaves there since Apache Kafka 4.0.
+    /// </summary>
+    private static ReadOnlyMemory<byte> CreateLastBatchOfGap(PartitionLog log, Offset gapEnd)
+    {
+        var batch = ImportBatches.CreateEmptiedBatch(gapEnd - 1, sourceEpoch: LeaderEpoch.None);
+        BatchHeader.SetPartitionLeaderEpoch(batch, log.EpochAt(gapEnd - 1));
+        return batch;
     }
 
     /// <summary>

@@ -6,8 +6,10 @@ using Ottla.Broker.Quotas;
 using Ottla.Broker.Replication;
 using Ottla.Broker.Tests.Replication;
 using Ottla.Log;
+using Ottla.Log.Appending;
 using Ottla.Log.Segments;
 using Ottla.Metadata.Image;
+using Ottla.Protocol.Batches;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Files;
@@ -171,6 +173,22 @@ public sealed class FetchHandlerTests : IHostedTopics
     {
         First.Close(ErrorCode.NotLeaderOrFollower);
         Assert.Equal(ErrorCode.NotLeaderOrFollower, (await FetchFirst(Consumer)).ErrorCode);
+    }
+
+    /// <summary>The cleaner of Apache Kafka before 4.0 can remove the last batches of a log.</summary>
+    [Fact]
+    public async Task A_follower_reaches_the_end_of_a_log_that_ends_with_a_gap()
+    {
+        var log = First.Log!;
+        log.Configure(log.Settings with { Compact = true });
+        SegmentRolling.Roll(log.State, baseOffset: 10);
+        log.State.AdvanceLogEndOffset(10);
+
+        var fetching = FetchFirst(Follower, offset: 2);
+        _fixture.Time.Advance(WaitMs);
+
+        Assert.True(BatchHeader.TryRead((await fetching).Records.Memory.Span, out var batch));
+        Assert.Equal((10, 0, 0), (batch.NextOffset.Value, batch.RecordCount, batch.PartitionLeaderEpoch.Value));
     }
 
     HostedTopic? IHostedTopics.Find(string topic) => First.Topic;
