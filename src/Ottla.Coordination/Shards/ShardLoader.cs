@@ -35,6 +35,9 @@ internal sealed class ShardLoader(
 {
     /// <summary>The offset of the next read; <see cref="Offset.None"/> for the start of the log.</summary>
     private Offset _nextOffset;
+
+    /// <summary>The record that is being replayed, for the message if that fails.</summary>
+    private Offset? _replayingOffset;
     private long _startedMs;
     private long _loadTimeMs = -1;
     private volatile LoadFailure? _failure;
@@ -61,6 +64,7 @@ internal sealed class ShardLoader(
     {
         Status = LoadStatus.Reading;
         _nextOffset = Offset.None;
+        _replayingOffset = null;
         RecordsRead = 0;
         _startedMs = clockMs;
     }
@@ -100,8 +104,11 @@ internal sealed class ShardLoader(
         catch (Exception exception) when (exception is not InvariantException)
 #pragma warning restore CA1031
         {
+            var reason = exception is IOException or MalformedMessageException
+                ? exception.Message
+                : exception.ToString();
             return Fail(
-                exception is IOException or MalformedMessageException ? exception.Message : exception.ToString()
+                _replayingOffset is { } offset ? $"the record at offset {offset} is invalid: {reason}" : reason
             );
         }
 
@@ -128,10 +135,13 @@ internal sealed class ShardLoader(
         foreach (var (offset, record) in batch.Records)
         {
             RecordsRead++;
+            _replayingOffset = offset;
             // A record of an unknown type is decoded as null, and skipped.
             if (shard.DecodeRecord(record) is { } decoded)
                 shard.Replay(offset, batch.Producer, decoded with { TimestampMs = batch.MaxTimestampMs });
         }
+
+        _replayingOffset = null;
     }
 
     private LoadStatus Pause(string reason)
@@ -144,7 +154,7 @@ internal sealed class ShardLoader(
 
     private LoadStatus Fail(string reason)
     {
-        ShardMessages.LoadFailed(logger, options.Topic, partition, options.KeysDescription, reason);
+        ShardMessages.LoadFailed(logger, options.Topic, partition, options.KeysDescription, reason.TrimEnd('.'));
         _failure = new(new(options.Topic, partition), reason, IsRetried: false);
         return LoadStatus.Failed;
     }

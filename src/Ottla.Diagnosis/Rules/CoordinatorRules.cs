@@ -14,8 +14,9 @@ internal static class CoordinatorRules
     public static IEnumerable<Finding> Check(BrokerSnapshot broker, Commands commands)
     {
         var afterFailure =
-            $"Read the error in the log of broker {broker.Id}. To load the partition again, restart that broker or "
-            + "move the leadership to another replica. If that fails too, keep the log files and report the error.";
+            $"Read the error in the log of broker {broker.Id}, and restart that broker. If another replica loads the "
+            + "partition meanwhile, only this copy is faulty: take the broker out of the partition's replicas with "
+            + "ottla reassign-partitions, or it fails again when it leads. Otherwise keep the log files and report the error.";
         foreach (var line in broker.Configs.Lines(CoordinatorStatus.LoadFailedName))
             yield return FindingOf(broker.Id, line) with
             {

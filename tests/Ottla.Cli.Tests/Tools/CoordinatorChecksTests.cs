@@ -24,6 +24,7 @@ public sealed class CoordinatorChecksTests
             run => _topics.All(topic => run.Out.Contains($"the coordinator on broker 1 cannot load {topic}-0: "))
         );
         Assert.Equal(1, doctor.Status);
+        Assert.Contains("the record at offset 0 is invalid", doctor.Out);
         Assert.Contains("restart that broker", doctor.Out);
 
         await RestartWithLogs(TestRecord.BuildBatch(new BatchOptions(), [new TestRecord(0, "unknown type", "value")]));
