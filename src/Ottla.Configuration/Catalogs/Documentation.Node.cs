@@ -66,7 +66,7 @@ internal static partial class Documentation
         metadata.log.segment.ms Age at which the metadata log rolls to a new segment, even if the current one is not full.
         metadata.max.idle.interval.ms How often an idle controller writes a no-op record, so that nodes can measure their lag; 0 disables it.
         metadata.max.retention.bytes Total size of the metadata log and snapshots above which the oldest are deleted.
-        metadata.max.retention.ms Age at which a metadata segment or snapshot is deleted, provided that a newer snapshot exists.
+        metadata.max.retention.ms Age at which a closed metadata segment or a snapshot is deleted, provided that a newer snapshot exists. It is checked once a minute.
         unstable.api.versions.enable Whether unstable API versions are enabled.
         unstable.feature.versions.enable Whether unstable feature levels are enabled.
         telemetry.max.bytes Maximum size of the metrics that a client may push in one request.
