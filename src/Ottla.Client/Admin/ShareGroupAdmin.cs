@@ -83,53 +83,22 @@ public sealed class ShareGroupAdmin
     }
 
     /// <summary>Returns the group's progress in all partitions that it has read.</summary>
-    /// <exception cref="BrokerException">There is no such group.</exception>
+    /// <remarks>
+    /// A partition with a retriable error is retried until the timeout, and never left out. The broker leaves out
+    /// deleted topics, and topics that the user may not describe.
+    /// </remarks>
+    /// <exception cref="BrokerException">
+    /// There is no such group, or the state of a partition cannot be read. The message names those partitions.
+    /// </exception>
     public async Task<IReadOnlyDictionary<TopicPartition, ShareOffset>> Offsets(
         string groupId,
         CancellationToken cancellation = default
-    )
-    {
-        var request = new DescribeShareGroupOffsetsRequest
-        {
-            Groups =
-            [
-                new DescribeShareGroupOffsetsRequest.DescribeShareGroupOffsetsRequestGroup
-                {
-                    GroupId = groupId,
-                    Topics = null,
-                },
-            ],
-        };
-        var response = await _calls
-            .Call(
-                "listShareGroupOffsets",
-                Apis.DescribeShareGroupOffsets,
-                request,
-                reply => reply.Groups.Count > 0 ? reply.Groups[0].ErrorCode : ErrorCode.UnknownServerError,
-                new CoordinatorLocator(_calls.Cluster, groupId),
-                cancellation
-            )
-            .ConfigureAwait(false);
-        var group =
-            response.Groups.Count > 0 ? response.Groups[0] : throw new BrokerException(ErrorCode.UnknownServerError);
-        BrokerException.ThrowIf(group.ErrorCode, group.ErrorMessage);
-        var offsets = new Dictionary<TopicPartition, ShareOffset>();
-        foreach (var topic in group.Topics)
-        {
-            foreach (var partition in topic.Partitions.Where(p => p.ErrorCode == ErrorCode.None && p.StartOffset >= 0))
-            {
-                offsets.Add(
-                    new TopicPartition(topic.TopicName, partition.PartitionIndex),
-                    new ShareOffset(partition.StartOffset, partition.LeaderEpoch, partition.Lag)
-                );
-            }
-        }
-
-        return offsets;
-    }
+    ) => (await CompleteOffsets(groupId, cancellation).ConfigureAwait(false)).Started;
 
     /// <summary>Sets the start offsets of a group that has no members.</summary>
-    /// <exception cref="BrokerException">The request was rejected.</exception>
+    /// <exception cref="BrokerException">
+    /// The request was rejected, or the partitions that the message names were. The others are then changed.
+    /// </exception>
     public async Task AlterOffsets(
         string groupId,
         IReadOnlyDictionary<TopicPartition, Offset> offsets,
@@ -148,8 +117,18 @@ public sealed class ShareGroupAdmin
             )
             .ConfigureAwait(false);
         BrokerException.ThrowIf(response.ErrorCode, response.ErrorMessage);
-        foreach (var partition in response.Responses.SelectMany(t => t.Partitions))
-            BrokerException.ThrowIf(partition.ErrorCode, partition.ErrorMessage);
+        var errors = new PartitionErrors();
+        foreach (var topic in response.Responses)
+        {
+            foreach (var partition in topic.Partitions)
+                errors.Add(new TopicPartition(topic.TopicName, partition.PartitionIndex), partition.ErrorCode);
+        }
+
+        var changedCount = offsets.Count - errors.Partitions.Count;
+        errors.ThrowIfAny(
+            $"The start offsets of share group {groupId} were set for {changedCount} of {offsets.Count} partitions. "
+                + "The request failed"
+        );
     }
 
     /// <summary>Deletes a group's offsets for some topics.</summary>
@@ -185,6 +164,70 @@ public sealed class ShareGroupAdmin
             .ConfigureAwait(false);
         BrokerException.ThrowIf(response.ErrorCode, response.ErrorMessage);
         return [.. response.Responses.Select(t => new Result(t.TopicName, t.ErrorCode, t.ErrorMessage))];
+    }
+
+    /// <summary>Like <see cref="Offsets"/>, but also returns the partitions without a start offset.</summary>
+    internal Task<ShareGroupOffsets> CompleteOffsets(string groupId, CancellationToken cancellation) =>
+        ReadOffsets(groupId, _calls.Options.ApiTimeoutMs, acceptsErrors: false, cancellation);
+
+    /// <summary>Returns the first response, with the errors of its partitions. For status displays.</summary>
+    /// <param name="timeoutMs">A broker delays the whole response while it waits for a share coordinator.</param>
+    /// <exception cref="BrokerException">There is no such group, or no response has arrived in time.</exception>
+    internal Task<ShareGroupOffsets> AvailableOffsets(string groupId, int timeoutMs, CancellationToken cancellation) =>
+        ReadOffsets(groupId, timeoutMs, acceptsErrors: true, cancellation);
+
+    private async Task<ShareGroupOffsets> ReadOffsets(
+        string groupId,
+        int timeoutMs,
+        bool acceptsErrors,
+        CancellationToken cancellation
+    )
+    {
+        var subject = $"Cannot read the start offsets of share group {groupId}";
+        var coordinator = new CoordinatorLocator(_calls.Cluster, groupId);
+        // The last attempt usually ends without a response, so the timeout's own message would name no partition.
+        PartitionErrors? lastErrors = null;
+        try
+        {
+            return await _calls
+                .Cluster.Retry("listShareGroupOffsets", timeoutMs, Attempt, cancellation)
+                .ConfigureAwait(false);
+        }
+        catch (BrokerException timedOut) when (timedOut.Code == ErrorCode.RequestTimedOut)
+        {
+            var message = lastErrors is null
+                ? $"{subject}: its group coordinator or a share coordinator may be unavailable. {timedOut.Message}"
+                : $"{subject} for {lastErrors} within {timeoutMs} ms.";
+            throw new BrokerException(timedOut.Code, message, timedOut);
+        }
+
+        async Task<ShareGroupOffsets> Attempt(CancellationToken token)
+        {
+            var offsets = await FetchOffsets(groupId, coordinator, token).ConfigureAwait(false);
+            lastErrors = offsets.Errors;
+            if (!acceptsErrors)
+                offsets.Errors.ThrowIfAny(subject);
+            return offsets;
+        }
+    }
+
+    private async Task<ShareGroupOffsets> FetchOffsets(
+        string groupId,
+        CoordinatorLocator coordinator,
+        CancellationToken cancellation
+    )
+    {
+        // A null topic list requests all partitions of the group.
+        var request = new DescribeShareGroupOffsetsRequest { Groups = [new() { GroupId = groupId, Topics = null }] };
+        var connection = await coordinator.Connect(cancellation).ConfigureAwait(false);
+        _calls.Options.Asking?.Invoke(ApiKey.DescribeShareGroupOffsets, connection.Address);
+        var response = await connection
+            .SendRequest(Apis.DescribeShareGroupOffsets, request, cancellation)
+            .ConfigureAwait(false);
+        var group = response.Groups.FirstOrDefault() ?? throw new BrokerException(ErrorCode.UnknownServerError);
+        coordinator.InvalidateOnError(group.ErrorCode);
+        BrokerException.ThrowIf(group.ErrorCode, group.ErrorMessage);
+        return ShareGroupOffsets.Of(group);
     }
 
     private static List<AlterShareGroupOffsetsRequest.AlterShareGroupOffsetsRequestTopic> ToRequestTopics(
