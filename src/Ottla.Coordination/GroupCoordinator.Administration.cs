@@ -13,7 +13,14 @@ public sealed partial class GroupCoordinator
     /// ListGroups, versions 0 to 5: the groups that this node coordinates. The whole request fails if any partition is
     /// still loading.
     /// </summary>
-    public async Task<ListGroupsResponse> ListGroups(ListGroupsRequest request, Caller context)
+    public async Task<ListGroupsResponse> ListGroups(ListGroupsRequest request, Caller context) =>
+        (await ListGroupsAndPartitions(request, context).ConfigureAwait(false)).Response;
+
+    /// <summary>Also returns the partitions of `__consumer_offsets` whose groups are in the response.</summary>
+    internal async Task<(ListGroupsResponse Response, List<int> Partitions)> ListGroupsAndPartitions(
+        ListGroupsRequest request,
+        Caller context
+    )
     {
         var shardResponses = await RunOnAllShards(
                 context,
@@ -25,13 +32,21 @@ public sealed partial class GroupCoordinator
                 static error => new ListGroupsResponse { ErrorCode = error }
             )
             .ConfigureAwait(false);
-        // A partition that this node has just given up contributes no groups, which is not an error.
-        var error = shardResponses
-            .Select(static response => response.ErrorCode)
-            .FirstOrDefault(static code => code is not (ErrorCode.None or ErrorCode.NotCoordinator));
-        return error != ErrorCode.None
-            ? new ListGroupsResponse { ErrorCode = error }
-            : new ListGroupsResponse { Groups = [.. shardResponses.SelectMany(static response => response.Groups)] };
+        var response = new ListGroupsResponse();
+        List<int> partitions = [];
+        foreach (var (partition, listed) in shardResponses)
+        {
+            // A partition that this node has just given up contributes no groups, which is not an error.
+            if (listed.ErrorCode == ErrorCode.NotCoordinator)
+                continue;
+            if (listed.ErrorCode != ErrorCode.None)
+                return (listed, []);
+
+            response.Groups.AddRange(listed.Groups);
+            partitions.Add(partition);
+        }
+
+        return (response, partitions);
     }
 
     /// <summary>DescribeGroups, versions 0 to 6. The handler fills in the authorized operations.</summary>

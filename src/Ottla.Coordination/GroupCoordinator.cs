@@ -155,6 +155,9 @@ public sealed partial class GroupCoordinator(
         }
     }
 
+    /// <summary>The partition count of `__consumer_offsets`, or 0 if the topic does not exist yet.</summary>
+    internal int PartitionCount => topics.TryGet(OffsetsTopic, out var topic) ? topic.Partitions : 0;
+
     /// <summary>Partition of `__consumer_offsets` to which a group belongs.</summary>
     public int PartitionOf(string groupId)
     {
@@ -186,19 +189,21 @@ public sealed partial class GroupCoordinator(
             ? host.Submit(new StepScope(groupId, member), caller, errorResponse, step, canRunInline)
             : Task.FromResult(errorResponse(ErrorCode.NotCoordinator));
 
-    private Task<T[]> RunOnAllShards<T>(
+    private async Task<IEnumerable<(int Partition, T Response)>> RunOnAllShards<T>(
         Caller caller,
         Func<GroupShard, Decision, T> step,
         Func<ErrorCode, T> errorResponse
     )
-        where T : class =>
-        Task.WhenAll(
-            Shards.Select(host =>
-                host.Submit<T>(StepScope.All, caller, errorResponse, (shard, reply, decision) =>
-                    decision.Respond(reply, step(shard, decision))
-                )
+        where T : class
+    {
+        var hosts = _shards.OrderBy(static entry => entry.Key).ToList();
+        var responses = hosts.Select(entry =>
+            entry.Value.Submit<T>(StepScope.All, caller, errorResponse, (shard, reply, decision) =>
+                decision.Respond(reply, step(shard, decision))
             )
         );
+        return hosts.Select(static entry => entry.Key).Zip(await Task.WhenAll(responses).ConfigureAwait(false));
+    }
 
     /// <summary>Lets a function read each loaded shard on that shard's loop, one shard at a time.</summary>
     internal async Task VisitShards(Action<GroupShard> read)

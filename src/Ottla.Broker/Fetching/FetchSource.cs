@@ -1,6 +1,7 @@
 using Ottla.Broker.Net;
 using Ottla.Broker.Replication.Waiting;
 using Ottla.Log;
+using Ottla.Network.Services;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 
@@ -40,7 +41,9 @@ internal sealed record FetchSource(
     private const sbyte ReadCommitted = 1;
     private const short FirstVersionWithRack = 11;
 
-    /// <summary>The highest version that kafka-python 2.0 sends. The Java consumer has always sent later ones.</summary>
+    /// <summary>
+    /// The highest version that kafka-python 2.0 sends. The Java consumer has always sent later ones.
+    /// </summary>
     private const short VersionOfOldConsumers = 4;
 
     /// <summary>Set if another broker fetches records to replace damaged ones in its own replica.</summary>
@@ -57,6 +60,9 @@ internal sealed record FetchSource(
     /// the end of a log, to advance their position to the end offset.
     /// </summary>
     public bool NeedsRecordsInResponse { get; init; }
+
+    /// <summary>Whether the sender, a backup or a mirror, has requested the <see cref="GapTag"/>.</summary>
+    public bool RequestsGaps { get; init; }
 
     /// <summary>The partition events that wake this fetch.</summary>
     public FetchSignal WakingEvents => IsFollower ? FetchSignal.LogEndAndHighWatermark : FetchSignal.HighWatermark;
@@ -117,6 +123,7 @@ internal sealed record FetchSource(
         {
             Repair = repair,
             NeedsRecordsInResponse = context.ApiVersion <= VersionOfOldConsumers,
+            RequestsGaps = GapTag.IsRequested(request),
         };
     }
 }

@@ -3,6 +3,7 @@ using Ottla.Log;
 using Ottla.Log.Directories;
 using Ottla.Log.Importing;
 using Ottla.Log.Segments;
+using Ottla.Network.Services;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
@@ -165,6 +166,8 @@ internal struct PartitionRecordReader(FetchSource source, PartitionFinder finder
                 return response;
             }
 
+            if (slice.Outcome == ReadOutcome.Gap && source.RequestsGaps)
+                GapTag.Write(response, gapEnd: slice.NextOffset);
             if (slice.Records is not { } range)
                 return response;
             var needsNotice = source.IsFollower || source.IsRepair;

@@ -1,5 +1,6 @@
 using Ottla.Broker.Coordination;
 using Ottla.Broker.Net;
+using Ottla.Network.Services;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 
@@ -11,6 +12,13 @@ internal sealed class ListGroups(GroupCoordinator groups) : IHandler<ListGroupsR
 {
     public static VersionRange Versions => new(0, 5);
 
-    public async ValueTask<ListGroupsResponse?> Handle(ListGroupsRequest request, RequestContext context) =>
-        await groups.ListGroups(request, context.ToCoordinatorCaller()).ConfigureAwait(false);
+    public async ValueTask<ListGroupsResponse?> Handle(ListGroupsRequest request, RequestContext context)
+    {
+        var (response, partitions) = await groups
+            .ListGroupsAndPartitions(request, context.ToCoordinatorCaller())
+            .ConfigureAwait(false);
+        if (CoordinatorCoverage.IsRequested(request))
+            new CoordinatorCoverage(groups.PartitionCount, partitions).Write(response);
+        return response;
+    }
 }

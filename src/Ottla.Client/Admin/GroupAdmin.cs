@@ -1,5 +1,6 @@
 using Ottla.Client.Connections;
 using Ottla.Client.Consuming.Groups;
+using Ottla.Network.Services;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 
@@ -25,10 +26,23 @@ public sealed class GroupAdmin
     /// <summary>
     /// Lists the groups of all brokers, optionally filtered by the protocol's names of states and types.
     /// </summary>
+    /// <remarks>
+    /// As in Kafka, the list omits the groups of a coordinator that is offline or moving, and those that the user may
+    /// not describe. Before you treat a group as deleted, request it by its ID.
+    /// </remarks>
     public async Task<IReadOnlyList<GroupListing>> List(
         IReadOnlyCollection<string> states,
         IReadOnlyCollection<string> types,
         CancellationToken cancellation = default
+    ) => (await ListWithCoverage(states, types, cancellation).ConfigureAwait(false)).Groups;
+
+    /// <summary>
+    /// Like <see cref="List"/>, but the result also says whether a coordinator is known to be missing.
+    /// </summary>
+    internal async Task<GroupList> ListWithCoverage(
+        IReadOnlyCollection<string> states,
+        IReadOnlyCollection<string> types,
+        CancellationToken cancellation
     )
     {
         try
@@ -38,36 +52,31 @@ public sealed class GroupAdmin
         catch (BrokerException unsupported) when (unsupported.Code == ErrorCode.UnsupportedVersion && types.Count > 0)
         {
             // Before Kafka 3.8, a broker cannot filter by type and reports none, because all its groups are classic.
-            var groups = await ListMatching(states, types: [], cancellation).ConfigureAwait(false);
-            return [.. groups.Where(group => types.Contains(group.KnownType, StringComparer.OrdinalIgnoreCase))];
+            var all = await ListMatching(states, types: [], cancellation).ConfigureAwait(false);
+            var matching = all.Groups.Where(group => types.Contains(group.KnownType, StringComparer.OrdinalIgnoreCase));
+            return all with { Groups = [.. matching] };
         }
     }
 
-    private async Task<IReadOnlyList<GroupListing>> ListMatching(
+    private async Task<GroupList> ListMatching(
         IReadOnlyCollection<string> states,
         IReadOnlyCollection<string> types,
         CancellationToken cancellation
     )
     {
         var responses = await _calls
-            .CallAllBrokers(
-                "listGroups",
-                Apis.ListGroups,
-                () => new ListGroupsRequest { StatesFilter = [.. states], TypesFilter = [.. types] },
-                reply => reply.ErrorCode,
-                cancellation
-            )
+            .CallAllBrokers("listGroups", Apis.ListGroups, CreateRequest, reply => reply.ErrorCode, cancellation)
             .ConfigureAwait(false);
         foreach (var response in responses.Values)
             BrokerException.ThrowIf(response.ErrorCode);
-        return
-        [
-            .. responses
-                .Values.SelectMany(reply => reply.Groups)
-                .Select(g => new GroupListing(g.GroupId, g.ProtocolType, g.GroupState, g.GroupType))
-                .DistinctBy(g => g.Id)
-                .OrderBy(g => g.Id, StringComparer.Ordinal),
-        ];
+        return GroupList.Of([.. responses.Values]);
+
+        ListGroupsRequest CreateRequest()
+        {
+            var request = new ListGroupsRequest { StatesFilter = [.. states], TypesFilter = [.. types] };
+            CoordinatorCoverage.Request(request);
+            return request;
+        }
     }
 
     /// <summary>Describes a consumer group.</summary>
