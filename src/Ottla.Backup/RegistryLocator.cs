@@ -1,6 +1,7 @@
 using Ottla.Client.Admin;
 using Ottla.Client.Clusters;
 using Ottla.Configuration.Settings;
+using Ottla.Protocol.Primitives;
 using Ottla.Schemas.Remote;
 
 namespace Ottla.Backup;
@@ -11,20 +12,27 @@ namespace Ottla.Backup;
 internal sealed record RegistryLocator(string? Url, Func<string, RegistryClient> Open)
 {
     public const string Topic = "_schemas";
+    public const string NoRegistryMessage = "No broker reports a built-in schema registry to this user.";
 
     /// <exception cref="RegistryException">No broker has a registry that this client can use.</exception>
-    public async Task<RegistryClient> Find(AdminClient admin, CancellationToken cancellation)
+    public async Task<RegistryClient> Find(AdminClient admin, CancellationToken cancellation) =>
+        await FindIfAny(admin, cancellation) ?? throw new RegistryException(NoRegistryMessage);
+
+    /// <summary>Returns null if every broker's configs show that it has no registry.</summary>
+    /// <exception cref="RegistryException">There may be a registry, but this client can use none.</exception>
+    public async Task<RegistryClient?> FindIfAny(AdminClient admin, CancellationToken cancellation)
     {
         if (Url is not null)
             return Open(Url);
         var cluster = await admin.DescribeCluster(cancellation);
-        var failure = new RegistryException("No broker reports a built-in schema registry to this user.");
+        RegistryException? failure = null;
         foreach (var broker in cluster.Brokers.Values)
         {
-            if (await UrlOf(broker, admin, cancellation) is not { } url)
-                continue;
             try
             {
+                if (await UrlOf(broker, admin, cancellation) is not { } url)
+                    continue;
+
                 // With mapped ports, another cluster's registry can have this address.
                 var registry = Open(url);
                 if (await ClusterIdOf(registry, cancellation) == cluster.ClusterId)
@@ -37,7 +45,7 @@ internal sealed record RegistryLocator(string? Url, Func<string, RegistryClient>
             }
         }
 
-        throw failure;
+        return failure is null ? null : throw failure;
     }
 
     private static Task<string?> ClusterIdOf(RegistryClient registry, CancellationToken cancellation) =>
@@ -55,6 +63,8 @@ internal sealed record RegistryLocator(string? Url, Func<string, RegistryClient>
     {
         var resource = new ConfigResource(ConfigResourceType.Broker, $"{broker.Id}");
         var described = await admin.DescribeConfigs([resource], [RegistrySettings.ListenerName], cancellation);
+        if (described.Any(one => one.Error != ErrorCode.None))
+            throw new RegistryException(NoRegistryMessage);
         var listener = described.SelectMany(one => one.Entries).FirstOrDefault()?.Value?.Trim() ?? "";
         if (!ushort.TryParse(listener.Split(':')[^1], out var port))
             return null;

@@ -151,10 +151,11 @@ internal sealed class MirrorManager(MirrorHost host) : IAsyncDisposable
                 MirrorAction.Pause => control.Pause(token),
                 MirrorAction.Resume => control.Resume(
                     session ?? throw Refusals.UnknownMirror(request.Name),
-                    request.IsForced,
+                    acceptsGaps: request.IsForced,
+                    acceptsEmptyRanges: request.AcceptsLoss,
                     token
                 ),
-                MirrorAction.Delete => control.Delete(token),
+                MirrorAction.Delete => control.Delete(session, token),
                 MirrorAction.Promote => new Promotion(selection, session, _destination, host).Run(
                     request.IsForced,
                     token

@@ -44,13 +44,7 @@ public sealed class RestoreTests
         Assert.Equal("0=a 1=b", await cluster.Read("copy"));
         Assert.Equal("0-2", await cluster.Range("copy"));
         Assert.Equal("copy-0=2 orders-0=5 other-0=2", await cluster.Offsets("fast"));
-        var slow = await GroupOffsetCopy.Read(
-            cluster.Admin,
-            group => group == "slow",
-            [new("copy", 0)],
-            60_000,
-            default
-        );
+        var slow = await GroupOffsetCopy.Read(cluster.Admin, ["slow"], [new("copy", 0)], 60_000, default);
         Assert.Equal(new(new("copy", 0), 1, "stream time"), slow.Single().Offsets.Single());
         Assert.Equal(1, (await cluster.Admin.ShareGroups.Offsets("workers"))[new("copy", 0)].StartOffset);
 

@@ -13,6 +13,7 @@ public sealed class PartitionCopyTests
     private const long RetentionMs = 1_000;
 
     private readonly PartitionCopy _copy = new(new("t", 0), new(new(10), new(3), 0), syncedMs: 0);
+    private Gap[] _acceptedGaps = [];
 
     [Theory]
     [InlineData(10, 5_000, null)]
@@ -66,20 +67,55 @@ public sealed class PartitionCopyTests
     }
 
     [Theory]
-    [InlineData(true, 20)]
-    [InlineData(false, 10)]
-    public void A_tail_without_batches_is_skipped_only_after_several_unlimited_responses(
-        bool wasUnlimited,
-        long expected
-    )
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Empty_responses_make_the_copy_wait_but_never_skip(bool wasUnlimited)
     {
-        for (var count = 0; count < PartitionCopy.EmptyResponsesToSkipToHighWatermark; count++)
-        {
-            Assert.Equal(10, _copy.FetchOffset.Value);
-            Fetch([], end: 20, nowMs: 1, wasUnlimited);
-        }
+        for (var count = 0; count < 100; count++)
+            Fetch([], end: 20, nowMs: 1, response => response with { WasUnlimited = wasUnlimited });
+
+        Assert.Equal(10, _copy.FetchOffset.Value);
+        Assert.Equal(wasUnlimited ? new Gap(0, 10, 20) { IsAssumed = true } : null, Status().EmptyRange);
+        Assert.False(Status().IsEmptyRangeExpected);
+
+        Fetch(Batches.At(10, 4), end: 20, nowMs: 2);
+        Assert.Equal((MirrorState.Copying, 14, null), (Status().State, _copy.FetchOffset.Value, Status().EmptyRange));
+    }
+
+    [Fact]
+    public void A_gap_that_the_source_confirms_is_skipped_at_once()
+    {
+        Fetch([], end: 20, nowMs: 1, response => response with { WasUnlimited = false, ConfirmedGapEnd = new(15) });
+        Assert.Equal((MirrorState.Copying, 15), (Status().State, _copy.FetchOffset.Value));
+    }
+
+    [Theory]
+    [InlineData(true, 18)]
+    [InlineData(false, 10)]
+    public void An_unconfirmed_gap_is_skipped_only_as_far_as_it_is_accepted(bool isAssumed, long expected)
+    {
+        _acceptedGaps = [new Gap(0, 10, 18) { IsAssumed = isAssumed }];
+        for (var count = 0; count < 20; count++)
+            Fetch([], end: 20, nowMs: 1);
 
         Assert.Equal(expected, _copy.FetchOffset.Value);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_empty_range_of_an_older_Kafka_needs_no_operator_if_the_topic_is_compacted(bool isCompacted)
+    {
+        for (var count = 0; count < PartitionCopy.EmptyResponsesBeforeWaiting; count++)
+            Fetch([], end: 20, nowMs: 1, response =>
+                response with
+                {
+                    IsFromKafkaBefore4 = true,
+                    TombstoneRetentionMs = isCompacted ? RetentionMs : null,
+                }
+            );
+
+        Assert.Equal((10, isCompacted), (_copy.FetchOffset.Value, Status().IsEmptyRangeExpected));
     }
 
     [Fact]
@@ -170,15 +206,17 @@ public sealed class PartitionCopyTests
         }
     }
 
-    private void Fetch(byte[] records, long end, long nowMs, bool wasUnlimited = true)
+    private PartitionStatus Status() => _copy.Status(_copy.FetchOffset, _copy.FetchOffset, isPaused: false, new(2, 2));
+
+    private void Fetch(byte[] records, long end, long nowMs, Func<SourceResponse, SourceResponse>? change = null)
     {
         var batches = FetchedBatches.Of(records, _copy.NextFetch.Offset);
         var response = new SourceResponse(new(nowMs, nowMs), new(end), batches)
         {
             TombstoneRetentionMs = RetentionMs,
-            WasUnlimited = wasUnlimited,
+            WasUnlimited = true,
         };
-        if (_copy.OnFetched(response, Offset.Zero, nowMs) is not { } chunk)
+        if (_copy.OnFetched(change?.Invoke(response) ?? response, Offset.Zero, nowMs, _acceptedGaps) is not { } chunk)
             return;
         var plan = new ImportPlan(chunk.From);
         plan.PadTo(chunk.Start, LeaderEpoch.None);

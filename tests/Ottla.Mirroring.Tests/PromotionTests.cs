@@ -172,7 +172,7 @@ public sealed class PromotionTests
         var latest = new GroupOffset(MirrorPair.First, 1, "stream time");
         await GroupOffsetCopy.Commit(pair.Source.Admin, "g", [latest], default);
         await pair.Send(MirrorAction.Promote);
-        var copied = await GroupOffsetCopy.Read(pair.Destination.Admin, _ => true, [MirrorPair.First], 60_000, default);
+        var copied = await GroupOffsetCopy.Read(pair.Destination.Admin, ["g"], [MirrorPair.First], 60_000, default);
         Assert.Equal(latest, copied.Single().Offsets.Single());
     }
 

@@ -38,6 +38,15 @@ internal sealed record Manifest(
     public IReadOnlyList<string>? Restoring { get; init; }
 
     /// <summary>
+    /// The IDs of the topics that the user may describe but not read, and that the operator has given up with
+    /// `--accept-loss`. They do not make a later backup of the series partial.
+    /// </summary>
+    public IReadOnlyList<string>? AcceptedLosses { get; init; }
+
+    /// <summary>Whether the schemas are from a registry that `--schema-registry` has named.</summary>
+    public bool HasExternalRegistry { get; init; }
+
+    /// <summary>
     /// The index files from which this manifest was assembled. Empty if it was small enough to be stored in one file.
     /// </summary>
     internal IReadOnlyList<IndexPart> Index { get; init; } = [];
@@ -53,6 +62,19 @@ internal sealed record Manifest(
     internal IEnumerable<StoredFile> Files => Topics.SelectMany(topic => topic.Files);
 
     internal long Bytes => Topics.Sum(topic => topic.Bytes);
+
+    /// <summary>A warning about the topics that an earlier release may have saved without some records.</summary>
+    public IEnumerable<Note> WarnOfUncheckedTopics(IEnumerable<SavedTopic> topics)
+    {
+        var names = Note.JoinSorted(topics.Where(topic => topic.HasUncheckedPartitions).Select(topic => topic.Name));
+        if (names.Length > 0)
+            yield return new Note(
+                Note.Unchecked,
+                $"Backup {Id} may lack records of these compacted topics, because an earlier release has copied them "
+                    + $"and could mistake a busy broker for the end of a log: {names}. "
+                    + "The next backup of the source copies them again."
+            );
+    }
 
     /// <summary>
     /// Returns this backup's groups, with only their offsets for topics that a later backup also has. Topics are
@@ -106,6 +128,9 @@ internal sealed record SavedTopic(
 
     internal long Bytes => Files.Sum(file => (long)file.File.Bytes);
 
+    internal bool HasUncheckedPartitions =>
+        IsCompacted && Partitions.Any(partition => !partition.AreGapsChecked && partition.End > partition.Start);
+
     public bool HasCleanupPolicy(string policy) =>
         Configs.GetValueOrDefault("cleanup.policy", "").Contains(policy, StringComparison.Ordinal);
 
@@ -135,7 +160,20 @@ internal sealed record SavedPartition(
     BatchIdentity? LastBatch,
     IReadOnlyList<DataFile> Files,
     long FullCopyMs = 0
-);
+)
+{
+    /// <summary>
+    /// Whether offsets were skipped only with evidence, or are noted in <see cref="AssumedGap"/>. Earlier releases
+    /// skipped the rest of a compacted log after a few empty responses, and do not write this mark.
+    /// </summary>
+    public bool AreGapsChecked { get; init; }
+
+    /// <summary>The last offsets that were skipped although the leader has not confirmed that they are empty.</summary>
+    public OffsetRange? AssumedGap { get; init; }
+}
+
+/// <summary>The end is exclusive.</summary>
+internal sealed record OffsetRange(long Start, long End);
 
 /// <summary>
 /// Identifies the last saved batch. If the source still has this batch, the saved records have not been truncated
@@ -170,6 +208,15 @@ internal sealed record Note(string Kind, string Message)
 {
     /// <summary>The source deleted records before they were copied.</summary>
     public const string Gap = "gap";
+
+    /// <summary>Offsets were taken for empty without the leader's confirmation.</summary>
+    public const string Skipped = "skipped";
+
+    /// <summary>It could not be checked whether something is complete.</summary>
+    public const string Unchecked = "unchecked";
+
+    /// <summary>A default of the destination would keep fewer records than a restored topic's config.</summary>
+    public const string Retention = "retention";
     public const string Truncated = "truncated";
     public const string CopiedAgain = "copied-again";
     public const string NotSaved = "not-saved";

@@ -24,6 +24,8 @@ internal static class ManifestRules
             return "its time is invalid";
         if (HasNull(manifest.Topics) || HasNull(manifest.Groups) || HasNull(manifest.Quotas) || HasNull(manifest.Notes))
             return "a list has an empty entry";
+        if (HasNull(manifest.AcceptedLosses ?? []))
+            return "an accepted loss has no topic ID";
         if (HasDuplicates(manifest.Topics, topic => topic.Name) || HasDuplicates(manifest.Topics, topic => topic.Id))
             return "a topic is listed twice";
         if (HasDuplicates(manifest.Groups, group => group.Id) || !manifest.Groups.All(IsValid))

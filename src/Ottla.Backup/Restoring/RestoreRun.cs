@@ -98,6 +98,12 @@ internal sealed class RestoreRun(
         var schemas = topics.IsSealed ? null : await PlanSchemas(plan, cluster, problems);
         await access.Plan(plan, options.IsSelective(plan.Manifest, cluster));
         BackupException.ThrowIfAny(problems);
+        if (options.RestoresRecords)
+        {
+            var savedTopics = plan.Topics.Select(topic => topic.Saved);
+            _notes.AddRange(plan.Manifest.WarnOfUncheckedTopics(savedTopics));
+            _notes.AddRange(await DestinationDefaults.WarnOfShorterRetention(admin, plan, cancellation));
+        }
 
         // Phase 2: write, unless this is a dry run. A run without records, such as `--only groups`, reports no restored
         // topics.
@@ -120,7 +126,7 @@ internal sealed class RestoreRun(
     private List<Note> CollectNotes(Manifest manifest)
     {
         var warningsFromBackup = manifest.Notes.Where(note =>
-            note.Kind is Note.NotSaved or Note.Incomplete or Note.AtRisk
+            note.Kind is Note.NotSaved or Note.Incomplete or Note.AtRisk or Note.Skipped or Note.Unchecked
         );
         return [.. _notes.Union(warningsFromBackup)];
     }
@@ -145,6 +151,8 @@ internal sealed class RestoreRun(
         // The schemas come before the records, so that no other client takes their IDs during a long restore.
         if (schemas is not null)
             await schemas.Apply(cancellation);
+        if (!topics.IsSealed && options.Includes(RestorePart.Schemas))
+            await ReserveSchemaIds(plan.Manifest);
         var sent = writesRecords ? await WriteRecords(plan, import, topics, groups) : 0;
         // WriteRecords commits the consumer groups' offsets early, but not every run calls it. Repeating that is safe.
         await groups.ApplyConsumerGroups();
@@ -224,6 +232,35 @@ internal sealed class RestoreRun(
         {
             problems.Add($"The backup has schemas. {unusable.Message} Use --schema-registry or --skip schemas.");
             return null;
+        }
+    }
+
+    /// <summary>
+    /// Restored records can use schemas that the backup's user was not allowed to read, or that this restore leaves
+    /// out. A failure is only a warning, because the restore may not need a registry at all.
+    /// </summary>
+    private async Task ReserveSchemaIds(Manifest manifest)
+    {
+        if (manifest.Schemas is not { } saved)
+            return;
+
+        // Without the exact IDs, the source's own registry would skip a large range that it has no reason to skip.
+        var isSourceCluster = admin.Calls.Cluster.Metadata.ClusterId == manifest.ClusterId;
+        if (isSourceCluster && saved.HighestIds is not { Count: > 0 })
+            return;
+        try
+        {
+            if (await options.Registry.FindIfAny(admin, cancellation) is not { } registry)
+                return;
+
+            await SchemaIdReservation.Reserve(registry, saved, isCurrent: true, cancellation);
+        }
+        catch (RegistryException failure)
+        {
+            var message =
+                "A new schema may take an ID that restored records use, because the source's IDs cannot be reserved. "
+                + $"{failure.Message} To reserve them, repeat the restore with --only schemas.";
+            _notes.Add(new Note(Note.Unchecked, message));
         }
     }
 

@@ -2,6 +2,7 @@ using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Client.Clusters;
 using Ottla.Client.Connections;
+using Ottla.ClusterCopy.Completeness;
 using Ottla.Network.Links;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
@@ -21,6 +22,9 @@ internal sealed class BackupFetcher(Cluster cluster, int bytesMax) : IDisposable
     private const int FetchMaxWaitMs = 500;
 
     private NodeLink? _leaderLink;
+
+    /// <summary>Whether the latest fetch went to Apache Kafka before 4.0.</summary>
+    public bool IsLeaderKafkaBefore4 { get; private set; }
 
     public static Dictionary<TopicPartition, FetchResponse.PartitionData> ByPartition(
         FetchResponse response,
@@ -68,6 +72,7 @@ internal sealed class BackupFetcher(Cluster cluster, int bytesMax) : IDisposable
         );
         var request = ReplicaReads.Request(metadata, offsets, bytesMax, FetchMaxWaitMs);
         request.MaxBytes = bytesMax;
+        EmptyResponses.RequestConfirmedGaps(request);
         foreach (var topic in request.Topics)
         {
             foreach (var partition in topic.Partitions)
@@ -78,6 +83,7 @@ internal sealed class BackupFetcher(Cluster cluster, int bytesMax) : IDisposable
             Deadline.In(cluster.Platform.Time, cluster.Options.RequestTimeoutMs),
             cancellation
         );
+        IsLeaderKafkaBefore4 = EmptyResponses.IsKafkaBefore4(connection.Versions);
         return await connection.SendRequestPooled(
             Apis.FetchOf(request),
             request,

@@ -3,8 +3,6 @@ using Ottla.Backup.Storage;
 using Ottla.Client.Admin;
 using Ottla.Client.Clusters;
 using Ottla.ClusterCopy.Ordering;
-using Ottla.ClusterCopy.State;
-using Ottla.Schemas.Remote;
 
 namespace Ottla.Backup.Saving;
 
@@ -19,6 +17,11 @@ internal sealed record BackupOptions(
 )
 {
     public TopicPattern? Excluded { get; init; }
+
+    /// <summary>
+    /// `--accept-loss`: whether the series gives up what can no longer be read (see <see cref="Losses"/>).
+    /// </summary>
+    public bool AcceptsLoss { get; init; }
 }
 
 internal sealed record BackupResult(Manifest Manifest, long CopiedBytes);
@@ -55,6 +58,8 @@ internal sealed class BackupRun(
     /// </summary>
     private readonly List<Note> _notes = [];
 
+    private readonly SourceSchemas _schemas = new(admin, options.Registry, cancellation);
+
     private Cluster Cluster => admin.Calls.Cluster;
 
     private TimeProvider Time => store.Time;
@@ -62,17 +67,17 @@ internal sealed class BackupRun(
     public async Task<BackupResult> Run(Random random)
     {
         var metadata = await admin.DescribeAll(cancellation);
-        var registry = await FindRegistry(metadata);
+        await _schemas.FindRegistry(metadata);
         // If the schemas can be exported through the registry, its topic is not copied.
         var topics = await SourceTopics.Describe(
             admin,
             metadata,
-            topic => IsTopicSelected(topic) && (registry is null || topic != RegistryLocator.Topic),
+            topic => IsTopicSelected(topic) && (!_schemas.HasRegistry || topic != RegistryLocator.Topic),
             _notes,
             cancellation
         );
-        if (topics.Count == 0)
-            ThrowForNoTopics();
+        if (topics.Readable.Count == 0)
+            ThrowForNoTopics(topics.Unreadable);
 
         var id = await CreateBackupId(random);
         await using var lease = await RunLease.Acquire(store, id, cancellation);
@@ -80,38 +85,43 @@ internal sealed class BackupRun(
 
         // Backups are incremental. A series is the backups of the same cluster and topic selection.
         var earlier = await EarlierRuns.Read(store, emptyManifest.Series, _notes, cancellation);
-        _notes.AddRange(earlier.NotesOnMissingTopics(metadata, options.Topics?.Names ?? []));
+        var losses = new Losses(options.AcceptsLoss, earlier.PreviousBackup, _notes);
+        NoteMissingRequestedTopics(metadata, earlier.PreviousBackup);
         // Each partition gets a PartitionCopy, which tracks its next offset to fetch and its data files.
         var copies = new PartitionCopySet(
             new PartitionOffsets(admin, waitsForLeaders: true, cancellation),
             earlier,
+            losses,
             Time,
             random,
             _notes
         );
         await copies.Add(topics, metadata);
-        var state = new SourceState(admin, _notes, cancellation);
-        var groups = new SourceGroups(admin, state, _notes, cancellation);
-        var (manifest, copiedBytes) = await CopyRecordsAndGroups(emptyManifest, copies, groups, earlier.PreviousBackup);
+        var (manifest, copiedBytes) = await CopyRecordsAndGroups(emptyManifest, copies, earlier, losses);
 
         // The registry's topic appears with the first schema, which may have been registered during the run.
-        if (metadata.Topic(RegistryLocator.Topic) is null)
-            registry ??= await FindRegistry(Cluster.Metadata);
-        manifest = await CompleteManifest(
-            manifest,
-            state,
-            registry,
-            new DataFileRewriter(store, random, _notes, cancellation)
-        );
+        if (!_schemas.HasRegistry && metadata.Topic(RegistryLocator.Topic) is null)
+            await _schemas.FindRegistry(Cluster.Metadata);
+        var rewriter = new DataFileRewriter(store, random, _notes, cancellation);
+        manifest = await CompleteManifest(manifest, earlier.PreviousBackup, losses, rewriter);
         await Publish(manifest, earlier.PreviousBackup, lease);
         return new BackupResult(manifest, copiedBytes);
     }
 
-    private void ThrowForNoTopics()
+    /// <summary>The topics that the previous backup has get their notes from <see cref="VanishedTopics"/>.</summary>
+    private void NoteMissingRequestedTopics(ClusterMetadata metadata, Manifest? previous)
+    {
+        var requested = (options.Topics?.Names ?? []).Except(previous?.Topics.Select(topic => topic.Name) ?? []);
+        foreach (var name in requested.Where(name => metadata.Topic(name) is null))
+            _notes.Add(
+                new(Note.NotSaved, $"Topic {name}, which does not exist now, or which this user may not describe.")
+            );
+    }
+
+    private void ThrowForNoTopics(List<UnreadableTopic> unreadable)
     {
         // If there are topics but none could be read, report those errors instead.
-        var unreadable = _notes.Where(note => note.Kind == Note.Incomplete).Select(note => note.Message);
-        BackupException.ThrowIfAny([.. unreadable]);
+        BackupException.ThrowIfAny(unreadable.ConvertAll(topic => topic.Problem));
         throw new BackupException(
             $"This user sees no topic to back up{(options.Topics is null ? "" : " that matches --topics or --topic")}."
         );
@@ -159,44 +169,20 @@ internal sealed class BackupRun(
     }
 
     /// <summary>
-    /// Returns a client of the source's schema registry, or null if there is none. An unusable registry fails the run
-    /// if the user gave its URL, and otherwise only adds a note.
-    /// </summary>
-    private async Task<RegistryClient?> FindRegistry(ClusterMetadata metadata)
-    {
-        if (options.Registry.Url is null && metadata.Topic(RegistryLocator.Topic) is null)
-            return null;
-        try
-        {
-            var registry = await options.Registry.Find(admin, cancellation);
-
-            // Detect a wrong URL or password now, rather than after the records have been copied.
-            await registry.Get("/subjects?limit=1", json => json.GetArrayLength(), cancellation);
-            return registry;
-        }
-        catch (RegistryException unusable) when (options.Registry.Url is null)
-        {
-            var what = IsTopicSelected(RegistryLocator.Topic)
-                ? $"Schemas, other than as records of {RegistryLocator.Topic}"
-                : "Schemas";
-            _notes.Add(new Note(Note.NotSaved, $"{what}. {unusable.Message} Use --schema-registry."));
-            return null;
-        }
-    }
-
-    /// <summary>
     /// Copies the bulk of the records and takes the final cut. Returns a manifest with the topics and the groups.
     /// </summary>
     private async Task<BackupResult> CopyRecordsAndGroups(
         Manifest emptyManifest,
         PartitionCopySet copies,
-        SourceGroups groups,
-        Manifest? previous
+        EarlierRuns earlier,
+        Losses losses
     )
     {
+        var previous = earlier.PreviousBackup;
+        var groups = new SourceGroups(new GroupReader(admin, previous, cancellation), losses, _notes);
         using var fetcher = new BackupFetcher(Cluster, options.FetchBytes);
         await using var uploads = new UploadQueue(store, cancellation);
-        var loop = new CopyLoop(Cluster, fetcher, copies, uploads, Time);
+        var loop = new CopyLoop(Cluster, fetcher, copies, uploads, losses, Time);
         var totalOffsets = Math.Max(copies.All.Sum(copy => copy.OffsetsLeft), 1.0);
         var checkpoints = new CheckpointWriter(store, emptyManifest, copies, uploads, _notes);
 
@@ -206,8 +192,17 @@ internal sealed class BackupRun(
         var groupOffsets = await cut.Take();
         await uploads.Flush();
         await copies.DropDeletedTopics();
-        var topics = copies.ToSavedTopics();
-        var savedGroups = groups.ChooseOffsets(groupOffsets, cut.PartitionWithOpenTransaction, topics, previous);
+        var copied = copies.ToSavedTopics();
+        var vanished = new VanishedTopics(admin, earlier, losses, _notes, cancellation);
+        var kept = await vanished.FindCopiesToKeep(copied, _schemas.HasRegistry);
+        List<SavedTopic> topics = [.. copied.Concat(kept).OrderBy(topic => topic.Name, StringComparer.Ordinal)];
+        var savedGroups = groups.ChooseOffsets(
+            groupOffsets,
+            cut.PartitionWithOpenTransaction,
+            topics,
+            keptTopics: [.. kept.Select(topic => topic.Name)],
+            previous
+        );
         return new BackupResult(emptyManifest with { Topics = topics, Groups = savedGroups }, loop.CopiedBytes);
 
         // Copies the partitions up to their end offsets, and stores a checkpoint from time to time.
@@ -230,26 +225,22 @@ internal sealed class BackupRun(
     /// </summary>
     private async Task<Manifest> CompleteManifest(
         Manifest copied,
-        SourceState state,
-        RegistryClient? registry,
+        Manifest? previous,
+        Losses losses,
         DataFileRewriter rewriter
     )
     {
+        var state = new SourceState(admin, losses, _notes, cancellation);
         var manifest = copied with
         {
-            Acls = await state.ReadAcls(),
-            Quotas = await state.ReadQuotas(),
-            Schemas = registry is null ? null : await SchemaExport.Read(registry, cancellation),
+            Acls = await state.ReadAcls(previous),
+            Quotas = await state.ReadQuotas(previous),
             Restoring = await ReadIdsOfBackupsBeingRestored(),
+            AcceptedLosses = losses.AcceptedTopicIds(copied.Topics),
         };
         await state.AddNotesOnUnsavedState();
-        if (manifest.Schemas is { Versions.Count: > 0 })
-            _notes.Add(
-                new Note(
-                    Note.NotSaved,
-                    "The registry's modes, and the aliases and configs of subjects without a version."
-                )
-            );
+        manifest = await _schemas.AddTo(manifest, previous, losses, _notes);
+        _notes.AddRange(copied.Topics.SelectMany(NotesOnAssumedGaps));
         List<SavedTopic> topics = [];
         foreach (var topic in copied.Topics)
             topics.Add(await rewriter.TrimAndMerge(topic));
@@ -258,6 +249,19 @@ internal sealed class BackupRun(
                 Note.GroupsAtRisk(copied.Groups.Select(group => group.Id), "the backup may lack their output")
             );
         return manifest with { Topics = topics, Notes = [.. _notes.Distinct()] };
+    }
+
+    private static IEnumerable<Note> NotesOnAssumedGaps(SavedTopic topic)
+    {
+        foreach (var (index, partition) in topic.Partitions.Index())
+        {
+            if (partition.AssumedGap is { } gap)
+                yield return new Note(
+                    Note.Skipped,
+                    $"{topic.Name}-{index}: the offsets {gap.Start} to {gap.End - 1} were skipped, because the leader "
+                        + "returned no records for them. It has not confirmed that compaction removed them."
+                );
+        }
     }
 
     /// <summary>

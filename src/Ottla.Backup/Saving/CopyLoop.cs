@@ -1,5 +1,6 @@
 using Ottla.Client;
 using Ottla.Client.Clusters;
+using Ottla.ClusterCopy.Completeness;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
@@ -13,13 +14,14 @@ namespace Ottla.Backup.Saving;
 /// </summary>
 /// <remarks>
 /// Each copy fails independently, at the latest after the client's API timeout. Copies of deleted topics are left
-/// unfinished.
+/// unfinished. A copy skips offsets only by the rules of <see cref="EmptyResponses"/>.
 /// </remarks>
 internal sealed class CopyLoop(
     Cluster cluster,
     BackupFetcher fetcher,
     PartitionCopySet copySet,
     UploadQueue uploads,
+    Losses losses,
     TimeProvider time
 )
 {
@@ -32,11 +34,17 @@ internal sealed class CopyLoop(
     private const int PartialFetchBytesMin = 1 << 20;
 
     /// <summary>
-    /// After this many consecutive empty responses, a compacted log is assumed to have no further batch.
+    /// After this many consecutive empty responses, the operator is told of the wait, or a gap is assumed where that is
+    /// allowed.
     /// </summary>
     private const int EmptyResponsesMax = 10;
 
     private readonly LinkedList<PartitionCopy> _pending = [];
+
+    /// <summary>
+    /// The copies that got an empty response in the latest fetch, although the leader has their offsets.
+    /// </summary>
+    private readonly List<PartitionCopy> _silent = [];
     private long _lastProgressAt;
 
     /// <summary>
@@ -46,6 +54,7 @@ internal sealed class CopyLoop(
     private int _fetchesWithoutProgress;
     private int _consecutiveEmptyResponses;
     private string? _lastFetchError;
+    private bool _isLastAttempt;
 
     public long CopiedBytes { get; private set; }
 
@@ -54,6 +63,10 @@ internal sealed class CopyLoop(
     public bool IsDone => _pending.Count == 0;
 
     private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    private int TimeoutMs => cluster.Options.ApiTimeoutMs;
+
+    private double MsWithoutProgress => time.GetElapsedTime(_lastProgressAt).TotalMilliseconds;
 
     /// <summary>Whether a copy has advanced or failed in the latest fetch.</summary>
     private bool HasFetchMadeProgress => _fetchesWithoutProgress == 0;
@@ -81,6 +94,9 @@ internal sealed class CopyLoop(
         // Take these copies out of the total, and add what they have left after the fetch.
         OffsetsLeft -= copies.Sum(copy => copy.OffsetsLeft);
         _lastFetchError = null;
+        _silent.Clear();
+        // This is decided before the fetch, so that no copy fails before its gap could be accepted.
+        _isLastAttempt = MsWithoutProgress > TimeoutMs;
         try
         {
             await FetchAndQueueFiles(copies, cancellation);
@@ -195,13 +211,13 @@ internal sealed class CopyLoop(
         }
         catch (BackupException failure)
         {
-            Fail(copy, failure.Message);
+            Fail(copy, ErrorCode.UnknownServerError, failure.Message);
         }
     }
 
-    private void Fail(PartitionCopy copy, string why)
+    private void Fail(PartitionCopy copy, ErrorCode error, string problem)
     {
-        copy.Fail(why);
+        copySet.Fail(copy, error, problem);
 
         // A failure counts as progress, so that the remaining copies get a full timeout of their own.
         RecordProgress();
@@ -236,40 +252,72 @@ internal sealed class CopyLoop(
             if (newFile is not null)
                 files.Add(newFile.Value);
         }
-        else
+        else if (!TrySkipGap(copy, data, epoch))
         {
-            // The high watermark covers all remaining offsets, but the leader keeps returning no batch for them.
-            var isTailCompactedAway =
-                _consecutiveEmptyResponses >= EmptyResponsesMax
-                && copy.Topic.IsCompacted
-                && data.HighWatermark >= fetchOffset + copy.OffsetsLeft;
-            if (!isTailCompactedAway)
-                return;
-            copy.SkipCompactedTail(epoch);
+            return;
         }
 
         copy.FinishIfComplete(NowMs);
         RecordProgress();
     }
 
+    /// <summary>Handles a response without new batches. Returns whether the copy may skip offsets.</summary>
+    private bool TrySkipGap(PartitionCopy copy, FetchResponse.PartitionData data, LeaderEpoch epoch)
+    {
+        var fetchOffset = copy.FetchOffset(epoch);
+        if (EmptyResponses.ConfirmedGapEnd(data) is { } confirmedEnd && confirmedEnd.Value > fetchOffset)
+        {
+            copy.SkipGap(epoch, confirmedEnd.Value, data.HighWatermark, isConfirmed: true);
+            return true;
+        }
+
+        // The leader may have lost the offsets, or have sent only a part of a batch.
+        if (data.HighWatermark < copy.EndOffset || data.Records.Length > 0)
+            return false;
+        if (AssumedGapEnd(copy) is not { } assumedEnd || assumedEnd > data.HighWatermark)
+        {
+            _silent.Add(copy);
+            return false;
+        }
+
+        copy.SkipGap(epoch, assumedEnd, data.HighWatermark, isConfirmed: false);
+        return true;
+    }
+
+    /// <summary>
+    /// The offset up to which a copy may skip without the leader's confirmation, or null if it must wait.
+    /// </summary>
+    private long? AssumedGapEnd(PartitionCopy copy)
+    {
+        // A single empty response may be due to the size limit, if another partition has filled the response.
+        if (_isLastAttempt && losses.IsAccepted && _consecutiveEmptyResponses > 0)
+            return copy.EndOffset;
+        if (_consecutiveEmptyResponses < EmptyResponsesMax)
+            return null;
+
+        return fetcher.IsLeaderKafkaBefore4 && copy.Topic.IsCompacted ? copy.EndOffset : copy.EarlierAssumedGapEnd;
+    }
+
     private void HandlePartitionError(PartitionCopy copy, ErrorCode error)
     {
         _lastFetchError = error.ProtocolName();
         if (!error.IsRetriable() && error != ErrorCode.OffsetOutOfRange)
-            Fail(copy, $"Cannot read {copy.Partition}: {_lastFetchError}.");
+            Fail(copy, error, $"Cannot read {copy.Partition}: {_lastFetchError}.");
     }
 
     private async Task BackOffOrFail(List<PartitionCopy> copies, CancellationToken cancellation)
     {
-        var timeoutMs = cluster.Options.ApiTimeoutMs;
-        if (time.GetElapsedTime(_lastProgressAt).TotalMilliseconds > timeoutMs)
+        if (_isLastAttempt)
         {
             foreach (var copy in copies.Where(copy => !copy.IsDone))
-                Fail(
-                    copy,
-                    $"Cannot read {copy.Partition}: {_lastFetchError ?? "its leader returns no records"} (for {timeoutMs} ms)."
-                );
+                Fail(copy, ErrorCode.RequestTimedOut, DescribeTimeout(copy));
             return;
+        }
+
+        if (_consecutiveEmptyResponses == EmptyResponsesMax && _silent is [var waiting, ..])
+        {
+            var secondsLeft = Math.Ceiling(Math.Max(TimeoutMs - MsWithoutProgress, 0) / 1_000);
+            cluster.Options.Waiting?.Invoke($"{DescribeSilence(waiting)}; retrying for another {secondsLeft} s");
         }
 
         // The backoff grows only after errors, not after empty responses.
@@ -280,9 +328,21 @@ internal sealed class CopyLoop(
         List<string> topics = [.. copies.Select(copy => copy.Topic.Name).Distinct()];
         await cluster.Retry(
             "backup",
-            timeoutMs,
+            TimeoutMs,
             token => cluster.Refresh(topics, autoCreate: false, token),
             cancellation
         );
     }
+
+    private string DescribeTimeout(PartitionCopy copy)
+    {
+        if (!_silent.Contains(copy))
+            return $"Cannot read {copy.Partition}: {_lastFetchError ?? "its leader returns no records"} (for {TimeoutMs} ms).";
+
+        return $"{DescribeSilence(copy)} (for {TimeoutMs} ms). Try again when that broker is less busy. "
+            + "If no consumer gets those records either, skip them with --accept-loss.";
+    }
+
+    private static string DescribeSilence(PartitionCopy copy) =>
+        $"Cannot read {copy.Partition}: its leader returns no records, although the log ends at offset {copy.EndOffset}";
 }

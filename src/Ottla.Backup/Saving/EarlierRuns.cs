@@ -1,6 +1,5 @@
 using Ottla.Backup.Format;
 using Ottla.Backup.Storage;
-using Ottla.Client.Clusters;
 
 namespace Ottla.Backup.Saving;
 
@@ -68,26 +67,6 @@ internal sealed record EarlierRuns(
         }
 
         return new(topics, previous, await DataListing.Read(store, cancellation));
-    }
-
-    /// <summary>
-    /// Returns notes for the previous backup's topics that were deleted or recreated, and for requested topics that do
-    /// not exist.
-    /// </summary>
-    public IEnumerable<Note> NotesOnMissingTopics(ClusterMetadata metadata, IEnumerable<string> requested)
-    {
-        var previousTopics = PreviousBackup?.Topics ?? [];
-        var expectedNames = previousTopics.Select(topic => topic.Name).Union(requested);
-        foreach (var name in expectedNames.Where(name => metadata.Topic(name) is null))
-            yield return new Note(
-                Note.NotSaved,
-                $"Topic {name}, which does not exist now, or which this user may not describe."
-            );
-        foreach (var topic in previousTopics.Where(topic => SourceTopics.IsRecreated(topic, metadata)))
-            yield return new(
-                Note.Replaced,
-                $"Topic {topic.Name} was deleted and created again. Backup {PreviousBackup!.Id} has the old one."
-            );
     }
 
     /// <summary>

@@ -62,6 +62,7 @@ internal sealed class FinalCut(
     /// <summary>Copies up to the cut, and returns the log start offsets and group offsets that belong to it.</summary>
     public async Task<SourceProgress> Take()
     {
+        await copies.AwaitUncommittedRecords();
         for (var pass = 1; ; pass++)
         {
             var source = new OrderedSourceReader(copies.OffsetReader);

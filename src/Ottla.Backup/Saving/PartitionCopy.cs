@@ -58,6 +58,12 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     /// <summary>The offset of the last saved transaction marker, or -1 if there is none.</summary>
     private long _lastMarkerOffset = -1;
 
+    /// <summary>The last offsets that the saved files lack without the leader's confirmation.</summary>
+    private OffsetRange? _assumedGap;
+
+    /// <summary>The assumed gap of the earlier run, which a full pass may skip again.</summary>
+    private OffsetRange? _earlierAssumedGap;
+
     // Detection of a truncated source.
     private BatchIdentity? _lastBatch;
 
@@ -130,6 +136,15 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
 
     public long OffsetsLeft => Math.Max(_sourceRange.End - _nextOffset, 0);
 
+    /// <summary>The offset at which the copy is to end.</summary>
+    public long EndOffset => _sourceRange.End;
+
+    /// <summary>
+    /// The end of the earlier run's assumed gap if the copy has reached that gap, and otherwise null.
+    /// </summary>
+    public long? EarlierAssumedGapEnd =>
+        _earlierAssumedGap is { } gap && _nextOffset >= gap.Start && _nextOffset < gap.End ? gap.End : null;
+
     private long Bytes => _files.Sum(file => (long)file.Bytes);
 
     private bool IsFullPass => _fullCopyBytes is null;
@@ -147,6 +162,12 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
             return;
         if (topic.IsCompacted)
             _earlierFilesByContent = earlier.Files.ToDictionary(file => file with { Tag = 0 });
+        if (MayLackRecords(earlierTopic, earlier))
+        {
+            AddNote(Note.CopiedAgain, "copied again, because an earlier release may have skipped records");
+            return;
+        }
+
         AdoptSavedState(earlier);
         _deleteRetentionMs = Math.Min(_deleteRetentionMs, earlierTopic.DeleteRetentionMs);
         UpdateRange(_sourceRange);
@@ -165,8 +186,22 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
             Restart();
     }
 
+    /// <summary>Whether the files lack the mark <see cref="SavedPartition.AreGapsChecked"/>, and need it.</summary>
+    private bool MayLackRecords(SavedTopic earlierTopic, SavedPartition earlier)
+    {
+        if (earlier.AreGapsChecked || earlier.End == earlier.Start)
+            return false;
+
+        // A gap between the files shows that the topic was once compacted.
+        var fileStarts = earlier.Files.Select(file => file.Start).Append(earlier.End);
+        var fileEnds = earlier.Files.Select(file => file.End).Prepend(earlier.Start);
+        var hasGap = fileEnds.Zip(fileStarts).Any(pair => pair.First < pair.Second);
+        return topic.IsCompacted || earlierTopic.IsCompacted || hasGap;
+    }
+
     private void AdoptSavedState(SavedPartition earlier)
     {
+        _assumedGap = _earlierAssumedGap = earlier.AssumedGap;
         _fullCopyMs = earlier.FullCopyMs;
         _files.AddRange(earlier.Files);
         _nextOffset = earlier.End;
@@ -195,12 +230,11 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
             IsDone = true;
     }
 
-    /// <summary>Ends the copy, and makes the backup a partial one.</summary>
-    public void Fail(string why)
+    /// <summary>Ends the copy. The backup keeps what it had of the partition before this pass.</summary>
+    public void Fail()
     {
         HasFailed = true;
         IsDone = true;
-        notes.Add(new Note(Note.Incomplete, why));
     }
 
     /// <summary>
@@ -308,16 +342,24 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     }
 
     /// <summary>
-    /// Skips to the end offset, because compaction has removed every batch up to there, as it can in Kafka before 4.0.
+    /// Skips the offsets from <see cref="FetchOffset"/> up to <paramref name="gapEnd"/>, which have no records.
     /// </summary>
-    public void SkipCompactedTail(LeaderEpoch leaderEpoch)
+    /// <param name="isConfirmed">Whether the leader has said so. If not, the backup records the gap as assumed.</param>
+    public void SkipGap(LeaderEpoch leaderEpoch, long gapEnd, long highWatermark, bool isConfirmed)
     {
-        Invariant.That(topic.IsCompacted);
+        Invariant.That(!IsDone && gapEnd > FetchOffset(leaderEpoch) && gapEnd <= highWatermark);
         // If the fetch was for the last saved batch, that batch is gone and cannot be compared.
         if (FetchOffset(leaderEpoch) < _nextOffset)
+        {
             Restart();
-        else
-            _nextOffset = _sourceRange.End;
+            return;
+        }
+
+        if (!isConfirmed)
+            _assumedGap = new OffsetRange(_nextOffset, gapEnd);
+        _nextOffset = gapEnd;
+        _mustExtendEndOffset |= topic.IsCompacted;
+        ExtendEndOffsetIfDue(highWatermark);
     }
 
     /// <summary>
@@ -356,7 +398,11 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
             _lastMarkerOffset,
             _lastBatch,
             [.. _files]
-        );
+        )
+        {
+            AreGapsChecked = true,
+            AssumedGap = _assumedGap?.End > LogStartOffset ? _assumedGap : null,
+        };
 
         // Only compacted partitions store the times, so that the entry of any other idle partition is the same in each
         // manifest.
@@ -498,6 +544,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     private void ResetToLogStart()
     {
         _files.Clear();
+        _assumedGap = null;
         _nextOffset = _sourceRange.Start;
         _lastBatch = null;
         _lastMarkerOffset = -1;

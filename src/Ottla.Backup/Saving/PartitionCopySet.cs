@@ -1,5 +1,6 @@
 using Ottla.Backup.Format;
 using Ottla.Client.Clusters;
+using Ottla.ClusterCopy.Completeness;
 using Ottla.ClusterCopy.Ordering;
 using Ottla.Protocol.Primitives;
 
@@ -12,11 +13,13 @@ namespace Ottla.Backup.Saving;
 /// <remarks>
 /// A copy finishes, fails, or is abandoned. It is abandoned when a broker's metadata shows its topic as deleted or
 /// recreated: the run then stops working on it, but does not mark it as failed. <see cref="DropDeletedTopics"/> later
-/// confirms the deletion with fresh metadata, and removes the topic from the backup.
+/// has the cluster confirm the deletion, and removes the topic from the backup. It also removes a topic whose loss is
+/// accepted.
 /// </remarks>
 internal sealed class PartitionCopySet(
     PartitionOffsets offsets,
     EarlierRuns earlier,
+    Losses losses,
     TimeProvider time,
     Random random,
     List<Note> notes
@@ -36,12 +39,17 @@ internal sealed class PartitionCopySet(
 
     public long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
 
-    /// <summary>Adds the partitions of these topics that have no copy yet. Returns whether there were any.</summary>
-    public async Task<bool> Add(IEnumerable<SavedTopic> topics, ClusterMetadata metadata)
+    /// <summary>
+    /// Adds the partitions of the readable topics that have no copy yet, and reports the other topics. Returns whether
+    /// it has added any.
+    /// </summary>
+    public async Task<bool> Add(DescribedTopics topics, ClusterMetadata metadata)
     {
+        foreach (var topic in topics.Unreadable)
+            losses.GiveUpOrReport(topic.Name, topic.Id, topic.Error, topic.Problem);
         _knownTopicNames.UnionWith(metadata.Topics.Keys);
         List<(SavedTopic Topic, TopicPartition Name)> added = [];
-        foreach (var topic in topics)
+        foreach (var topic in topics.Readable)
         {
             foreach (var index in PartitionIndexesWithoutCopy(topic))
                 added.Add((topic, new TopicPartition(topic.Name, index)));
@@ -87,7 +95,8 @@ internal sealed class PartitionCopySet(
             notes,
             offsets.Cancellation
         );
-        return await Add([.. _copiesByTopic.Values.Select(copies => copies[0].Topic), .. created], metadata);
+        var known = _copiesByTopic.Values.Select(copies => copies[0].Topic);
+        return await Add(created with { Readable = [.. known, .. created.Readable] }, metadata);
     }
 
     /// <summary>
@@ -98,21 +107,73 @@ internal sealed class PartitionCopySet(
     public async Task<ClusterMetadata> DropDeletedTopics()
     {
         var metadata = await offsets.Admin.DescribeAll(offsets.Cancellation);
-        foreach (var (name, copies) in _copiesByTopic.ToList())
+        List<SavedTopic> missing = [];
+        foreach (var copies in _copiesByTopic.Values)
         {
             var topic = copies[0].Topic;
-            var wasRecreated = SourceTopics.IsRecreated(topic, metadata);
-            if (!copies.Exists(IsAbandoned) && !wasRecreated)
-                continue;
-
-            // The fresh metadata must confirm what made the run abandon the copy.
+            var abandoned = copies.FindAll(IsAbandoned);
             if (!SourceTopics.IsDeletedOrRecreated(topic, metadata))
-                throw new BackupException($"The brokers disagree whether topic {name} exists.");
-            _copiesByTopic.Remove(name);
-            notes.Add(SourceTopics.CreateDeletedNote(name));
+                abandoned.ForEach(FailAbandoned);
+            else if (abandoned.Count > 0 || SourceTopics.IsRecreated(topic, metadata))
+                missing.Add(topic);
         }
 
+        await DropOrFail(missing, metadata);
+        foreach (var (name, _) in _copiesByTopic.Where(entry => losses.HasGivenUp(entry.Value[0].Topic.Id)).ToList())
+            _copiesByTopic.Remove(name);
         return metadata;
+    }
+
+    /// <summary>The metadata also omits a topic if the user has lost the right to describe it.</summary>
+    private async Task DropOrFail(List<SavedTopic> missing, ClusterMetadata metadata)
+    {
+        var notRecreated = missing.Where(topic => !SourceTopics.IsRecreated(topic, metadata));
+        var undeleted = await SourceTopics.FindUndeleted(offsets.Admin, notRecreated, offsets.Cancellation);
+        foreach (var topic in missing)
+        {
+            if (undeleted.TryGetValue(topic.Name, out var error))
+            {
+                foreach (var copy in _copiesByTopic[topic.Name].FindAll(IsAbandoned))
+                    Fail(copy, error, $"Cannot read {copy.Partition}: {error.ProtocolName()}.");
+                continue;
+            }
+
+            _copiesByTopic.Remove(topic.Name);
+            notes.Add(SourceTopics.CreateDeletedNote(topic.Name));
+        }
+    }
+
+    /// <summary>Fails an abandoned copy whose topic exists after all.</summary>
+    private void FailAbandoned(PartitionCopy copy)
+    {
+        if (offsets.Failures.ContainsKey(copy.Partition))
+            FailWithOffsetError(copy);
+        else
+            Fail(copy, ErrorCode.UnknownTopicOrPartition, $"Cannot read {copy.Partition}: a broker did not list it.");
+    }
+
+    /// <summary>Ends a copy. The backup is then partial, unless the loss of the topic is accepted.</summary>
+    public void Fail(PartitionCopy copy, ErrorCode error, string problem)
+    {
+        copy.Fail();
+        losses.GiveUpOrReport(copy.Topic.Name, copy.Topic.Id, error, problem);
+    }
+
+    /// <summary>
+    /// Waits until the source has committed the records that it has acknowledged so far. Otherwise the backup is
+    /// partial.
+    /// </summary>
+    public async Task AwaitUncommittedRecords()
+    {
+        var partitions = All.Where(copy => !copy.HasFailed).Select(copy => copy.Partition);
+        var timeoutMs = offsets.Admin.Calls.Options.ApiTimeoutMs;
+        foreach (var records in await UncommittedRecords.AwaitCommit(offsets, partitions, timeoutMs))
+        {
+            var message =
+                $"Cannot read {records}: the source has not committed these records within {timeoutMs} ms. "
+                + "Start the partition's missing replicas, or lower its min.insync.replicas.";
+            notes.Add(new Note(Note.Incomplete, message));
+        }
     }
 
     /// <summary>Reads the start and end offsets. Partitions whose offsets cannot be read are left out.</summary>
@@ -150,8 +211,11 @@ internal sealed class PartitionCopySet(
     private bool SeemsDeleted(SavedTopic topic) =>
         SourceTopics.IsDeletedOrRecreated(topic, offsets.Admin.Calls.Cluster.Metadata);
 
-    private void FailWithOffsetError(PartitionCopy copy) =>
-        copy.Fail($"Cannot read the offsets of {copy.Partition}: {offsets.Failures[copy.Partition].ProtocolName()}.");
+    private void FailWithOffsetError(PartitionCopy copy)
+    {
+        var error = offsets.Failures[copy.Partition];
+        Fail(copy, error, $"Cannot read the offsets of {copy.Partition}: {error.ProtocolName()}.");
+    }
 
     /// <summary>Whether the copy has not failed, although it is unfinished or its offsets could not be read.</summary>
     private bool IsAbandoned(PartitionCopy copy)

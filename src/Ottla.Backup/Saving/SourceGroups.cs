@@ -23,19 +23,14 @@ namespace Ottla.Backup.Saving;
 /// With safe offset 50 and log start offset 70, it is 70 if the group is at 90, and 60 if the group is at 60.
 /// </para>
 /// </remarks>
-internal sealed class SourceGroups(
-    AdminClient admin,
-    SourceState state,
-    List<Note> notes,
-    CancellationToken cancellation
-)
+internal sealed class SourceGroups(GroupReader reader, Losses losses, List<Note> notes)
 {
     private const string FallbackMessage = "This backup has the offsets of the previous one, if there is one.";
-    private const string OffsetsTopic = "__consumer_offsets";
 
-    private List<SavedGroup> _shareGroups = [];
+    /// <summary>The result of the latest pass.</summary>
+    private GroupReading? _reading;
 
-    public bool HasShareGroups => _shareGroups.Count > 0;
+    public bool HasShareGroups => _reading?.Shares.Count > 0;
 
     /// <summary>
     /// Returns the consumer groups' offsets. It also reads the share groups, and keeps them for
@@ -43,8 +38,8 @@ internal sealed class SourceGroups(
     /// </summary>
     public async Task<List<GroupOffsetsResult>> Read(List<TopicPartition> partitions)
     {
-        _shareGroups = await state.ReadShareGroups([.. partitions]);
-        return await GroupOffsetCopy.Read(admin, _ => true, partitions, admin.Calls.Options.ApiTimeoutMs, cancellation);
+        _reading = await reader.Read(partitions);
+        return _reading.Consumers;
     }
 
     /// <summary>Returns the groups to save, each with its safe offsets for the given topics.</summary>
@@ -52,11 +47,13 @@ internal sealed class SourceGroups(
     /// A partition in which a possibly committing transaction did not end in time, or null. If it is set, the current
     /// offsets are unsafe: they may cover work whose output a restore would abort.
     /// </param>
+    /// <param name="keptTopics">The names of those topics that are only the previous backup's copy.</param>
     /// <param name="previous">The previous backup, whose offsets are the fallback.</param>
     public List<SavedGroup> ChooseOffsets(
         SourceProgress progress,
         TopicPartition? partitionWithOpenTransaction,
         List<SavedTopic> topics,
+        HashSet<string> keptTopics,
         Manifest? previous
     )
     {
@@ -72,8 +69,7 @@ internal sealed class SourceGroups(
         var savedTopicNames = topics.Select(topic => topic.Name).ToHashSet();
         List<SavedGroup> chosen = [];
         List<string> groupsWithDeletedInput = [];
-        var latestGroups = LatestKnownGroups(progress, previousGroups)
-            .DistinctBy(group => group.Id)
+        var latestGroups = LatestKnownGroups(previousGroups, keptTopics)
             .Select(group => group.WithOffsetsFor(savedTopicNames));
         foreach (var group in latestGroups)
         {
@@ -137,41 +133,86 @@ internal sealed class SourceGroups(
     private static GroupOffset ToGroupOffset(SavedOffset one) =>
         new(new TopicPartition(one.Topic, one.Partition), one.Offset, one.Metadata);
 
-    /// <summary>
-    /// The current groups, with those of the previous backup as a fallback. If a group appears twice, the first entry
-    /// is the current one.
-    /// </summary>
-    private List<SavedGroup> LatestKnownGroups(SourceProgress progress, Dictionary<string, SavedGroup> previousGroups)
+    /// <summary>The current groups, with the previous backup's offsets for whatever could not be read.</summary>
+    private IEnumerable<SavedGroup> LatestKnownGroups(
+        Dictionary<string, SavedGroup> previousGroups,
+        HashSet<string> keptTopics
+    )
     {
-        List<SavedGroup> groups = [.. _shareGroups];
-        foreach (var (id, error, offsets) in progress.Groups)
-        {
-            if (error == ErrorCode.None)
-            {
-                groups.Add(new SavedGroup(id, IsShareGroup: false, [.. offsets.Select(ToSavedOffset)]));
-                continue;
-            }
-
+        var (list, consumers, shares) = _reading!;
+        var currentShares = shares.Select(share => CurrentOrPrevious(share, previousGroups));
+        var currentConsumers = consumers.Select(consumer => CurrentOrPrevious(consumer, previousGroups));
+        var groups = currentShares.Concat(currentConsumers).OfType<SavedGroup>().ToDictionary(group => group.Id);
+        if (list.IsPartial)
+            notes.Add(new(Note.Incomplete, $"{list.Warning} {FallbackMessage}"));
+        else if (list.Coverage == GroupCoverage.Unchecked)
             notes.Add(
-                new(Note.NotSaved, $"The current offsets of group {id} ({error.ProtocolName()}). {FallbackMessage}")
+                new(Note.Unchecked, $"It is unknown whether all group coordinators have responded: {list.Reason}.")
             );
-            if (previousGroups.TryGetValue(id, out var older))
-                groups.Add(older);
+
+        var listedIds = list.Groups.Select(group => group.Id).ToHashSet();
+        foreach (var (id, older) in previousGroups)
+        {
+            var isUnknown = list.IsPartial && !listedIds.Contains(id);
+            var kept = isUnknown ? older : older.WithOffsetsFor(keptTopics);
+            if (!groups.TryAdd(id, kept) && kept.Offsets.Count > 0)
+                groups[id] = groups[id] with
+                {
+                    Offsets = [.. groups[id].Offsets.UnionBy(kept.Offsets, offset => (offset.Topic, offset.Partition))],
+                };
         }
 
-        // No broker lists the groups of an offline __consumer_offsets partition, so any previous group may be missing
-        // above.
-        var offsetsTopic = admin.Calls.Cluster.Metadata.Topic(OffsetsTopic);
-        var hasOfflinePartitions =
-            offsetsTopic is not null && offsetsTopic.Partitions.Any(partition => !partition.HasLeader);
-        if (!hasOfflinePartitions)
-            return groups;
+        return groups.Values;
+    }
+
+    private SavedGroup? CurrentOrPrevious(GroupOffsetsResult result, Dictionary<string, SavedGroup> previousGroups)
+    {
+        var (id, error, offsets) = result;
+        return error == ErrorCode.None
+            ? new SavedGroup(id, IsShareGroup: false, [.. offsets.Select(ToSavedOffset)])
+            : ReportUnreadable(id, error, previousGroups.GetValueOrDefault(id));
+    }
+
+    private SavedGroup? CurrentOrPrevious(ShareGroupResult result, Dictionary<string, SavedGroup> previousGroups)
+    {
+        var (group, offsetsError, configsError) = result;
+        var older = previousGroups.GetValueOrDefault(group.Id);
+        if (offsetsError != ErrorCode.None)
+            return ReportUnreadable(group.Id, offsetsError, older);
+        if (configsError == ErrorCode.None)
+            return group;
+
+        var errorName = configsError.ProtocolName();
+        if (older?.Configs is not { Count: > 0 })
+            notes.Add(
+                new(
+                    Note.NotSaved,
+                    $"The configs of share group {group.Id}, such as share.isolation.level ({errorName})."
+                )
+            );
+        else if (losses.KeepsPreviousCopy($"the configs of share group {group.Id}", errorName))
+            return group with { Configs = older.Configs };
+        return group;
+    }
+
+    /// <summary>Adds the note for a group whose offsets cannot be read. Returns what the backup has instead.</summary>
+    private SavedGroup? ReportUnreadable(string id, ErrorCode error, SavedGroup? older)
+    {
+        var hasOlderOffsets = older?.Offsets.Count > 0;
+        var isDenied = error == ErrorCode.GroupAuthorizationFailed;
+        if (isDenied && hasOlderOffsets)
+            return losses.KeepsPreviousCopy($"the offsets of group {id}", error.ProtocolName()) ? older : null;
+
+        // While a transaction is about to change the offsets, the previous ones are still safe.
+        var isExpected = isDenied || (error == ErrorCode.UnstableOffsetCommit && hasOlderOffsets);
         notes.Add(
-            new(
-                Note.Incomplete,
-                $"Some groups cannot be read, because {OffsetsTopic} has offline partitions. {FallbackMessage}"
-            )
+            isExpected
+                ? new(Note.NotSaved, $"The current offsets of group {id} ({error.ProtocolName()}). {FallbackMessage}")
+                : new(
+                    Note.Incomplete,
+                    $"Cannot read the offsets of group {id}: {error.ProtocolName()}. {FallbackMessage}"
+                )
         );
-        return [.. groups, .. previousGroups.Values];
+        return older;
     }
 }

@@ -3,6 +3,7 @@ using System.Text;
 using Ottla.Backup.Format;
 using Ottla.Client.Admin;
 using Ottla.Client.Clusters;
+using Ottla.ClusterCopy.Completeness;
 using Ottla.ClusterCopy.State;
 using Ottla.Configuration.Settings;
 using Ottla.Metadata.Control;
@@ -11,6 +12,14 @@ using StateConfigs = Ottla.Configuration.Effective.StateConfigs;
 
 namespace Ottla.Backup.Saving;
 
+/// <summary>A selected topic whose configs cannot be read.</summary>
+internal sealed record UnreadableTopic(string Name, string Id, ErrorCode Error)
+{
+    public string Problem => $"Cannot read the configs of topic {Name}: {Error.ProtocolName()}.";
+}
+
+internal sealed record DescribedTopics(List<SavedTopic> Readable, List<UnreadableTopic> Unreadable);
+
 /// <summary>Selects and identifies the topics of a backup.</summary>
 internal static class SourceTopics
 {
@@ -18,7 +27,7 @@ internal static class SourceTopics
     /// Describes the selected topics, without their partitions. Internal topics such as `__consumer_offsets` are left
     /// out, because their state is saved through the admin APIs.
     /// </summary>
-    public static async Task<List<SavedTopic>> Describe(
+    public static async Task<DescribedTopics> Describe(
         AdminClient admin,
         ClusterMetadata metadata,
         Func<string, bool> includes,
@@ -31,6 +40,7 @@ internal static class SourceTopics
             .Select(topic => topic.Name)
             .Where(includes);
         var topics = new List<SavedTopic>();
+        var unreadable = new List<UnreadableTopic>();
         foreach (var (name, configs) in await TopicConfigCopy.Read(admin, names, cancellation))
         {
             var topic = metadata.Topics[name];
@@ -38,12 +48,7 @@ internal static class SourceTopics
             if (error == ErrorCode.UnknownTopicOrPartition)
                 notes.Add(CreateDeletedNote(name));
             else if (error != ErrorCode.None)
-                notes.Add(
-                    new(
-                        Note.Incomplete,
-                        $"Cannot read the configs of topic {name}: {error.ProtocolName()}. It is left out."
-                    )
-                );
+                unreadable.Add(new UnreadableTopic(name, IdOf(topic, metadata), error));
             else if (ImportState.Of(configs.Omitted).IsRestoring)
                 notes.Add(new(Note.NotSaved, $"Topic {name} is being restored."));
             else
@@ -59,8 +64,22 @@ internal static class SourceTopics
                 );
         }
 
-        return [.. topics.OrderBy(topic => topic.Name, StringComparer.Ordinal)];
+        return new DescribedTopics([.. topics.OrderBy(topic => topic.Name, StringComparer.Ordinal)], unreadable);
     }
+
+    /// <summary>
+    /// Asks the cluster about topics that seem deleted. Returns the error of each one that may still exist, by name.
+    /// </summary>
+    public static Task<Dictionary<string, ErrorCode>> FindUndeleted(
+        AdminClient admin,
+        IEnumerable<SavedTopic> topics,
+        CancellationToken cancellation
+    ) =>
+        MissingTopics.FindUndeleted(
+            admin,
+            topics.ToDictionary(topic => Uuid.TryParse(topic.Id, out var id) ? id : Uuid.Zero, topic => topic.Name),
+            cancellation
+        );
 
     public static bool IsDeletedOrRecreated(SavedTopic topic, ClusterMetadata metadata) =>
         metadata.Topics.GetValueOrDefault(topic.Name) is null or { Error: ErrorCode.UnknownTopicOrPartition }

@@ -2,7 +2,11 @@ using Ottla.Backup.Format;
 
 namespace Ottla.Backup.Storage;
 
-internal sealed record VerifiedBackup(string Id, int Files, long Bytes, IReadOnlyList<BackupException> Problems);
+internal sealed record VerifiedBackup(string Id, int Files, long Bytes, IReadOnlyList<BackupException> Problems)
+{
+    /// <summary>What an intact backup may lack.</summary>
+    public IReadOnlyList<Note> Warnings { get; init; } = [];
+}
 
 /// <summary>
 /// Reads backups completely and compares them with their checksums. A file that backups share is read once.
@@ -47,7 +51,8 @@ internal sealed class Verification(BackupStore store, TransferObserver observer,
                     _indexProblems[part] = await store.IndexFiles.FindUnreadableCopies([part], cancellation);
                 var dataProblems = files.Select(file => _problemByDataFile[file]).OfType<BackupException>();
                 var indexProblems = manifest.Index.SelectMany(part => _indexProblems[part]);
-                results.Add(new VerifiedBackup(stored.Id, files.Count, bytes, [.. dataProblems, .. indexProblems]));
+                var result = new VerifiedBackup(stored.Id, files.Count, bytes, [.. dataProblems, .. indexProblems]);
+                results.Add(result with { Warnings = [.. WarningsOf(manifest)] });
             }
             catch (BackupException unreadable)
             {
@@ -56,5 +61,15 @@ internal sealed class Verification(BackupStore store, TransferObserver observer,
         }
 
         return results;
+    }
+
+    private static IEnumerable<Note> WarningsOf(Manifest manifest)
+    {
+        var warnings = manifest.WarnOfUncheckedTopics(manifest.Topics);
+        var partial = new Note(
+            Note.Incomplete,
+            $"Backup {manifest.Id} is partial. --list --backup shows what it lacks."
+        );
+        return manifest.IsPartial ? warnings.Prepend(partial) : warnings;
     }
 }

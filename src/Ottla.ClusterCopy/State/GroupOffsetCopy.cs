@@ -20,6 +20,11 @@ internal sealed record GroupOffsetsResult(string Group, ErrorCode Error, IReadOn
 internal static class GroupOffsetCopy
 {
     /// <summary>
+    /// The timeout for each further group once one has timed out. A coordinator that is down can have thousands.
+    /// </summary>
+    public const int TimeoutAfterOutageMs = 2_000;
+
+    /// <summary>
     /// The number of groups that are read concurrently. It bounds the memory, because each response lists every
     /// requested partition.
     /// </summary>
@@ -35,7 +40,7 @@ internal static class GroupOffsetCopy
     private static readonly TimeSpan _unstablePause = TimeSpan.FromMilliseconds(5);
 
     /// <summary>
-    /// Reads the stable offsets of the included consumer groups. Groups without an offset for these partitions are left
+    /// Reads the stable offsets of consumer groups. Groups without an error or an offset for these partitions are left
     /// out.
     /// </summary>
     /// <remarks>
@@ -44,7 +49,7 @@ internal static class GroupOffsetCopy
     /// </remarks>
     public static async Task<List<GroupOffsetsResult>> Read(
         AdminClient source,
-        Func<string, bool> includes,
+        IEnumerable<string> groups,
         IReadOnlyCollection<TopicPartition> partitions,
         int timeoutMs,
         CancellationToken cancellation
@@ -53,18 +58,20 @@ internal static class GroupOffsetCopy
         var results = new List<GroupOffsetsResult>();
         if (partitions.Count == 0)
             return results;
-        // Empty filters list the groups of all states and types.
-        var listed = await source.Groups.List([], [], cancellation).ConfigureAwait(false);
-        var included = listed.Where(group => !IsShareGroup(group) && includes(group.Id));
-        foreach (var groups in included.Chunk(GroupsAtOnce))
+        foreach (var chunk in groups.Chunk(GroupsAtOnce))
         {
-            var reads = groups.Select(group => ReadGroup(source, group.Id, partitions, timeoutMs, cancellation));
+            var reads = chunk.Select(group => ReadGroup(source, group, partitions, timeoutMs, cancellation));
             var chunkResults = await Task.WhenAll(reads).ConfigureAwait(false);
             results.AddRange(chunkResults.Where(result => result.Error != ErrorCode.None || result.Offsets.Count > 0));
+            if (chunkResults.Any(result => result.Error == ErrorCode.RequestTimedOut))
+                timeoutMs = Math.Min(timeoutMs, TimeoutAfterOutageMs);
         }
 
         return results;
     }
+
+    public static IEnumerable<string> ConsumerGroupsOf(IEnumerable<GroupListing> listed) =>
+        listed.Where(group => !IsShareGroup(group)).Select(group => group.Id);
 
     public static bool IsShareGroup(GroupListing group) => group.ProtocolType == "share";
 

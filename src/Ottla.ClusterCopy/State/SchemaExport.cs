@@ -18,6 +18,12 @@ internal sealed record SchemaExport(
 
     private const int ListAttemptsMax = 5;
 
+    /// <summary>
+    /// The highest ID that each context has assigned, also under subjects that the client may not read. It lacks the
+    /// contexts for which the registry has not reported one, and is null in the backups of earlier releases.
+    /// </summary>
+    public IReadOnlyDictionary<string, int>? HighestIds { get; init; }
+
     /// <exception cref="RegistryException">A request failed.</exception>
     public static async Task<SchemaExport> Read(RegistryClient registry, CancellationToken cancellation)
     {
@@ -29,8 +35,40 @@ internal sealed record SchemaExport(
                 configs[scope] = config;
         }
 
-        return new SchemaExport(versions, configs);
+        var highestIds = await ReadHighestIds(registry, versions, cancellation).ConfigureAwait(false);
+        return new SchemaExport(versions, configs) { HighestIds = highestIds };
     }
+
+    /// <summary>A registry reports a context's highest ID only together with a schema of that context.</summary>
+    public static async Task<Dictionary<string, int>> ReadHighestIds(
+        RegistryClient registry,
+        IEnumerable<ExportedSchema> versions,
+        CancellationToken cancellation
+    )
+    {
+        Dictionary<string, int> highestIds = [];
+        foreach (var version in versions.DistinctBy(version => version.Context))
+        {
+            try
+            {
+                var path = $"{PathOfId(version)}&fetchMaxId=true";
+                if (await registry.Get(path, HighestIdOf, cancellation).ConfigureAwait(false) is { } id)
+                    highestIds[version.Context] = id;
+            }
+            catch (RegistryException refused) when (refused.Status is >= 400 and < 500)
+            {
+                // The schema was deleted meanwhile, or the registry does not know the parameter.
+            }
+        }
+
+        return highestIds;
+
+        static int? HighestIdOf(JsonElement json) =>
+            json.TryGetProperty("maxId", out var id) && id.ValueKind == JsonValueKind.Number ? id.GetInt32() : null;
+    }
+
+    public static string PathOfId(ExportedSchema version) =>
+        $"/schemas/ids/{version.Id}?subject={Uri.EscapeDataString(version.Subject)}";
 
     public static async Task<List<ExportedSchema>> ReadVersions(RegistryClient registry, CancellationToken cancellation)
     {

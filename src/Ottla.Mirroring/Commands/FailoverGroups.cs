@@ -49,8 +49,12 @@ internal sealed class FailoverGroups(
             var atRisk = FindGroupsAtRisk(localGroups);
             if (!isDryRun)
                 await localGroups.Commit(OffsetCorrections(localGroups), cancellation).ConfigureAwait(false);
+            string[] unlisted = localGroups.WhyPartial is { } why
+                ? [$"Some groups of this cluster were not checked, because {why}."]
+                : [];
             return
             [
+                .. unlisted,
                 .. GroupReport.DescribeGroupsAtRisk(atRisk),
                 .. GapWarnings(localGroups),
                 .. OffsetDifferenceWarnings(localGroups),
@@ -148,7 +152,7 @@ internal sealed class FailoverGroups(
     {
         var gapEnds = _readOnlyTopics
             .SelectMany(
-                topic => topic.State.Gaps ?? [],
+                topic => (topic.State.Gaps ?? []).Where(gap => !gap.IsAssumed),
                 (topic, gap) => (Partition: new TopicPartition(topic.Name, gap.Partition), End: gap.To)
             )
             .ToLookup(gap => gap.Partition, gap => gap.End);

@@ -40,10 +40,16 @@ internal sealed class MirrorControl(TopicSelection selection, Destination destin
     }
 
     /// <summary>
-    /// Resumes copying. With <paramref name="acceptsGaps"/>, partitions that have stopped at a gap skip it. If a
-    /// partition stays stopped, the command fails, but the pause remains lifted.
+    /// Resumes copying. If a partition stays stopped, the command fails, but the pause remains lifted.
     /// </summary>
-    public async Task<MirrorResponse> Resume(MirrorSession session, bool acceptsGaps, CancellationToken cancellation)
+    /// <param name="acceptsGaps">Whether partitions that have stopped at a gap skip it.</param>
+    /// <param name="acceptsEmptyRanges">Whether partitions skip the offsets for which they get no records.</param>
+    public async Task<MirrorResponse> Resume(
+        MirrorSession session,
+        bool acceptsGaps,
+        bool acceptsEmptyRanges,
+        CancellationToken cancellation
+    )
     {
         RefuseIfAny(
             selection.Topics().Where(topic => topic.Import.IsSealed).Select(topic => topic.Name),
@@ -58,9 +64,7 @@ internal sealed class MirrorControl(TopicSelection selection, Destination destin
         await WaitForState(state => state is MirrorState.Copying or MirrorState.Stopped, cancellation)
             .ConfigureAwait(false);
         var statuses = await FetchStatuses(cancellation).ConfigureAwait(false);
-        List<string> skippedGapMessages = [];
-        if (acceptsGaps)
-            skippedGapMessages = await AcceptGaps(statuses, cancellation).ConfigureAwait(false);
+        var skippedGapMessages = await AcceptGaps(statuses, GapToAccept, cancellation).ConfigureAwait(false);
 
         // If gaps were accepted, wait for the leaders to skip them. Only the partitions that are still not copying are
         // then left to report.
@@ -78,12 +82,15 @@ internal sealed class MirrorControl(TopicSelection selection, Destination destin
             $"Resumed {topicCount} topic(s) of mirror {selection.MirrorName}.",
             [.. skippedGapMessages, .. reasonsByState[MirrorState.Waiting]]
         );
+
+        Gap? GapToAccept(PartitionStatus status) =>
+            (acceptsGaps ? status.Gap : null) ?? (acceptsEmptyRanges ? status.EmptyRange : null);
     }
 
     /// <summary>
     /// Deletes the mirror, or removes the selected topics from it. Topics that were not promoted stay read-only.
     /// </summary>
-    public async Task<MirrorResponse> Delete(CancellationToken cancellation)
+    public async Task<MirrorResponse> Delete(MirrorSession? session, CancellationToken cancellation)
     {
         var definition = selection.Mirror?.Definition;
         var topics = selection.Topics();
@@ -95,7 +102,9 @@ internal sealed class MirrorControl(TopicSelection selection, Destination destin
         // While a mirror copies schemas, the registry accepts no others (import mode), so end that. Some of the
         // source's schemas may not have been copied, so the registry skips a range of IDs that copied records may use.
         if (selection.IsWholeMirror && definition is { CopiesSchemas: true, IsPromoted: false })
-            await SchemaSync.EndImportMode(host.Registry(), isComplete: false, cancellation).ConfigureAwait(false);
+            await SchemaSync
+                .EndImportMode(host.Registry(), session?.Sync.Schemas.LastDownload, isCurrent: false, cancellation)
+                .ConfigureAwait(false);
 
         // Promoted topics become ordinary topics: a null state removes the mirror's bookkeeping from them.
         var promoted = topics.Where(topic => !topic.Import.IsImporting);
@@ -194,11 +203,15 @@ internal sealed class MirrorControl(TopicSelection selection, Destination destin
     /// <summary>
     /// Stores the reported gaps as accepted, so that the leaders skip them. Returns a message for each.
     /// </summary>
-    private async Task<List<string>> AcceptGaps(List<PartitionStatus> statuses, CancellationToken cancellation)
+    private async Task<List<string>> AcceptGaps(
+        List<PartitionStatus> statuses,
+        Func<PartitionStatus, Gap?> gapOf,
+        CancellationToken cancellation
+    )
     {
         var gapsByTopic = statuses
-            .Where(status => status.Gap is not null)
-            .ToLookup(status => status.Topic, status => status.Gap!);
+            .Where(status => gapOf(status) is not null)
+            .ToLookup(status => status.Topic, status => gapOf(status)!);
 
         List<string> messages = [];
         foreach (var topic in selection.CopiedTopics().Where(topic => gapsByTopic.Contains(topic.Name)))

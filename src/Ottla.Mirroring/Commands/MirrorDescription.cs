@@ -139,9 +139,14 @@ internal static class MirrorDescription
     public static IEnumerable<string> DescribeGaps(MirroredTopic topic) =>
         (topic.State.Gaps ?? []).Select(gap => DescribeGap(topic.Name, gap));
 
-    public static string DescribeGap(string topic, Gap gap) =>
-        $"{topic}-{gap.Partition}: the offsets {gap.From} to {gap.To - 1} were deleted at the source before they were copied, "
-        + "and are skipped.";
+    public static string DescribeGap(string topic, Gap gap)
+    {
+        var offsets = $"{topic}-{gap.Partition}: the offsets {gap.From} to {gap.To - 1}";
+        return gap.IsAssumed
+            ? $"{offsets} are skipped, because the source returned no records for them. "
+                + "It has not confirmed that compaction removed them."
+            : $"{offsets} were deleted at the source before they were copied, and are skipped.";
+    }
 
     /// <summary>
     /// The status of a partition that is no longer copied, because its topic is detached, sealed or promoted.

@@ -112,7 +112,7 @@ internal sealed class Promotion(
         // A gap is a range of offsets that the source deleted before they were copied.
         _warnings.AddRange(promoted.SelectMany(MirrorDescription.DescribeGaps));
         var finished = promoted.FindAll(topic => namesToFinish.Contains(topic.Name));
-        _warnings.AddRange(new RetentionWarnings(host.CurrentConfig()).For(finished));
+        _warnings.AddRange(CopyWarnings.For(finished, host));
         foreach (var topic in finished.Where(topic => topic.State.IsProtected))
             _warnings.Add($"Topic {topic.Name} now has {TopicSettings.DeletionProtectionName}=true, as at the source.");
         foreach (var (partition, position) in finishedPositions)
@@ -150,10 +150,15 @@ internal sealed class Promotion(
         if (selection.Mirror?.Definition is not { IsPromoted: false } definition)
             return;
 
-        // Let the registry accept new schemas again. Without a final sync, the source may have uncopied schemas. The
-        // registry then skips a range of IDs, so that a new schema cannot take an ID that copied records use.
+        // Let the registry accept new schemas again. It skips the IDs that the source may have used for schemas that
+        // were not copied, so that a new schema cannot take an ID that copied records use.
         if (selection.IsWholeMirror && definition.CopiesSchemas)
-            await SchemaSync.EndImportMode(host.Registry(), _hasFinalSync, cancellation).ConfigureAwait(false);
+        {
+            var lastDownload = session?.Sync.Schemas.LastDownload;
+            await SchemaSync
+                .EndImportMode(host.Registry(), lastDownload, _hasFinalSync, cancellation)
+                .ConfigureAwait(false);
+        }
 
         var remainingDefinition = definition.Excluding(selection.Pattern, isPromotion: true);
         await destination

@@ -1,4 +1,5 @@
 using Ottla.Client;
+using Ottla.Client.Admin;
 using Ottla.Client.Clusters;
 using Ottla.Client.Consuming;
 using Ottla.ClusterCopy.State;
@@ -18,7 +19,7 @@ namespace Ottla.Mirroring.Commands;
 /// A mirror copies topics from another cluster (the source) into this one (the destination). The check has these steps:
 /// <list type="number">
 /// <item>Create the topics and partitions that are new at the source.</item>
-/// <item>Verify that the source is idle and has no open transactions.</item>
+/// <item>Verify that the source is idle, has committed its records, and has no open transactions.</item>
 /// <item>Take a checkpoint, which is a snapshot of the source's group offsets and end offsets.</item>
 /// <item>Wait until the copy reaches the checkpoint.</item>
 /// <item>Copy schemas, ACLs and group offsets a last time.</item>
@@ -62,12 +63,7 @@ internal sealed class PromotionCheck(
         await SyncTopicsOrRefuse(metadata, cancellation).ConfigureAwait(false);
         var highWatermarks = await ReadFinalSourceEnds(cancellation).ConfigureAwait(false);
 
-        var reader = new CheckpointReader(mirror, Source, host, cancellation);
-        var checkpoint = await AwaitSourceOrRefuse(
-                reader.TakeWithStableGroupOffsets(highWatermarks.Keys),
-                SourceLostAdvice
-            )
-            .ConfigureAwait(false);
+        var checkpoint = await TakeCheckpointOrRefuse(highWatermarks.Keys, cancellation).ConfigureAwait(false);
         if (await WaitUntilCaughtUp(checkpoint, cancellation).ConfigureAwait(false) is { } pendingReason)
             return pendingReason;
 
@@ -126,6 +122,30 @@ internal sealed class PromotionCheck(
         return highWatermarks;
     }
 
+    /// <summary>Refuses the promotion if a group coordinator of the source is known to be missing.</summary>
+    private async Task<Checkpoint> TakeCheckpointOrRefuse(
+        IReadOnlyCollection<TopicPartition> partitions,
+        CancellationToken cancellation
+    )
+    {
+        var localGroups = await ReadLocalGroups(cancellation).ConfigureAwait(false);
+        var knownGroups = localGroups.CopiedOffsets.Select(entry => entry.Group);
+        var taking = new CheckpointReader(mirror, Source, host, cancellation).TakeWithStableGroupOffsets(
+            partitions,
+            knownGroups
+        );
+        var checkpoint = await AwaitSourceOrRefuse(taking, SourceLostAdvice).ConfigureAwait(false);
+        var (_, coverage, reason) = checkpoint.Listing;
+        if (coverage == GroupCoverage.Partial)
+            throw Refusal(
+                $"Some groups of the source cannot be read, because {reason}. {NothingPromoted} "
+                    + "Start the source's missing brokers, or use --force to promote without those groups' latest offsets."
+            );
+        if (coverage == GroupCoverage.Unchecked)
+            Warnings.Add($"It is unknown whether all group coordinators of the source have responded: {reason}.");
+        return checkpoint;
+    }
+
     private async Task CopySchemasAclsAndGroups(
         ClusterMetadata metadata,
         Checkpoint checkpoint,
@@ -155,18 +175,33 @@ internal sealed class PromotionCheck(
         CancellationToken cancellation
     )
     {
-        var metadata = await AwaitSourceOrRefuse(Source.FetchMetadata(null, cancellation), SourceLostAdvice)
-            .ConfigureAwait(false);
-        var topics = TopicSync
-            .TopicsToCopy(mirror, metadata, host.CurrentView())
-            .Where(topic => selection.Matches(topic.Name));
+        var topics = await ReadSourceTopics(cancellation).ConfigureAwait(false);
         var reading = Source.ReadEndOffsets(topics.SelectMany(TopicSync.PartitionsOf), isolation, cancellation);
         return await AwaitSourceOrRefuse(reading, SourceLostAdvice).ConfigureAwait(false);
     }
 
-    /// <summary>Refuses the promotion if the source's high watermarks differ from the given ones.</summary>
+    private async Task<List<TopicMetadata>> ReadSourceTopics(CancellationToken cancellation)
+    {
+        var metadata = await AwaitSourceOrRefuse(Source.FetchMetadata(null, cancellation), SourceLostAdvice)
+            .ConfigureAwait(false);
+        var topics = TopicSync.TopicsToCopy(mirror, metadata, host.CurrentView());
+        return [.. topics.Where(topic => selection.Matches(topic.Name))];
+    }
+
+    /// <summary>
+    /// Refuses the promotion if the source's high watermarks differ from the given ones, or may hide further records.
+    /// </summary>
     private async Task RequireSourceIdle(Dictionary<TopicPartition, long> earlierEnds, CancellationToken cancellation)
     {
+        // This comes first, so that the comparison below notices the records that are committed meanwhile.
+        var topics = await ReadSourceTopics(cancellation).ConfigureAwait(false);
+        var finding = SourceReplication.FindStalledPartitions(Source, topics, cancellation);
+        RefuseIfAny(
+            await AwaitSourceOrRefuse(finding, SourceLostAdvice).ConfigureAwait(false),
+            "The source may have acknowledged records that cannot be copied yet. Start its missing replicas, lower "
+                + $"min.insync.replicas there, or use --force to promote without those records. {NothingPromoted}"
+        );
+
         var currentEnds = await ReadSourceEnds(IsolationLevel.ReadUncommitted, cancellation).ConfigureAwait(false);
         var changedEnds = currentEnds.Except(earlierEnds);
         RefuseIfAny(
@@ -174,6 +209,10 @@ internal sealed class PromotionCheck(
                 $"{end.Key}, from offset {earlierEnds.GetValueOrDefault(end.Key)} to {end.Value}"
             ),
             $"The source is still growing. Stop its producers, and revoke their write access. {NothingPromoted}"
+        );
+        RefuseIfAny(
+            earlierEnds.Keys.Except(currentEnds.Keys).Select(partition => partition.Topic).Distinct(),
+            $"The source has just deleted or hidden these topics. {NothingPromoted}"
         );
     }
 

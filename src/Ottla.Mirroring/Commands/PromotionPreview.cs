@@ -44,7 +44,7 @@ internal sealed class PromotionPreview(
         var reports = await destination.FetchLeaderReports(selection.MirrorName, cancellation).ConfigureAwait(false);
         WarnOfUncopiedRecords(readOnlyTopics, reports);
         WarnOfUncopiedTopics();
-        _warnings.AddRange(new RetentionWarnings(host.CurrentConfig()).For(readOnlyTopics));
+        _warnings.AddRange(CopyWarnings.For(readOnlyTopics, host));
 
         // In a dry run, this only lists the warnings about consumer groups, and corrects no offsets.
         var groups = new FailoverGroups(selection, session?.Sync, _sourceSnapshot, destination);
@@ -119,9 +119,16 @@ internal sealed class PromotionPreview(
         {
             var metadata = await source.FetchMetadata(null, cancellation).ConfigureAwait(false);
             _sourceSnapshot = await new CheckpointReader(mirror, source, host, cancellation)
-                .Take(knownGroups: [])
+                .Take(knownGroups: [], checksCoordinators: true)
+                .ConfigureAwait(false);
+            var topics = TopicSync
+                .TopicsToCopy(mirror, metadata, host.CurrentView())
+                .Where(topic => selection.Matches(topic.Name));
+            var stalled = await SourceReplication
+                .FindStalledPartitions(source, [.. topics], cancellation)
                 .ConfigureAwait(false);
             _warnings.AddRange([
+                .. stalled.Select(problem => $"At the source, {problem}"),
                 .. UnmirroredResources.DescribeMissingAtSource(mirror, metadata, _sourceSnapshot),
                 .. GroupReport.DescribeUncopiedShareGroups(_sourceSnapshot),
             ]);

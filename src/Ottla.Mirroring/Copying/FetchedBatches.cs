@@ -62,11 +62,16 @@ internal readonly record struct SourceResponse(FetchTime Sent, Offset HighWaterm
     public Offset? DivergesAt { get; init; }
 
     /// <summary>
-    /// Whether an empty response proves that the source has no batch to return. That requires that the fetch was not
-    /// throttled, and that no earlier partition in the response had records, because only the first partition with
-    /// records is exempt from the size limits (KIP-74).
+    /// Whether no quota or size limit explains an empty response. That requires that the fetch was not throttled, and
+    /// that no earlier partition in the response had records, because only the first partition with records is exempt
+    /// from the size limits (KIP-74).
     /// </summary>
     public bool WasUnlimited { get; init; }
+
+    /// <summary>The offset up to which the source confirms that it has no record, if it does.</summary>
+    public Offset? ConfirmedGapEnd { get; init; }
+
+    public bool IsFromKafkaBefore4 { get; init; }
 
     /// <summary>
     /// The topic's `delete.retention.ms`, or null if the topic is not compacted. If the response has offsets without

@@ -240,7 +240,7 @@ internal sealed class MirrorLeaderPartition(
         var sourceEpoch = response.Batches.LastEpoch;
         ImportChunk? chunk;
         lock (_stateLock)
-            chunk = _stateMachine.OnFetched(response, replica.LogStart, host.NowMs);
+            chunk = _stateMachine.OnFetched(response, replica.LogStart, host.NowMs, _topic.State.Gaps ?? []);
         Task<ErrorCode>? committed = null;
         ImportResult? result = null;
         if (chunk is not null)

@@ -1,3 +1,4 @@
+using Ottla.ClusterCopy.Completeness;
 using Ottla.ClusterCopy.Importing;
 using Ottla.Mirroring.Model;
 using Ottla.Protocol.Primitives;
@@ -22,6 +23,11 @@ namespace Ottla.Mirroring.Copying;
 /// source's log now starts at 150, copying stops until the operator accepts the loss of 100 to 149.
 /// </para>
 /// <para>
+/// If the source returns no records below its high watermark, the copy follows the rules of
+/// <see cref="EmptyResponses"/>. Without the source's confirmation, it waits until those offsets are stored as an
+/// accepted gap, so that every such skip is on record.
+/// </para>
+/// <para>
 /// The sync time is the last time at which the copy had all of the source's tombstones and transaction markers. Suppose
 /// that it is 10:00, `delete.retention.ms` is one hour, and a response at 11:30 lacks some offsets. One of them may
 /// have been a tombstone from 10:05 that compaction has since removed. The copy would keep the deleted key forever, so
@@ -43,11 +49,10 @@ namespace Ottla.Mirroring.Copying;
 internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long syncedMs)
 {
     /// <summary>
-    /// After this many consecutive empty responses below the source's high watermark, a compacted partition skips to
-    /// that high watermark. Before Kafka 4.0, compaction can remove a log's last batches, but a single empty response
-    /// does not prove that they are gone.
+    /// After this many empty responses below the source's high watermark, the partition reports that it is waiting.
+    /// Fewer are usual while the source's disk is busy.
     /// </summary>
-    public const int EmptyResponsesToSkipToHighWatermark = 5;
+    public const int EmptyResponsesBeforeWaiting = 5;
 
     /// <summary>
     /// A partition counts as caught up only if the source responded within this time, which is several times the wait
@@ -90,7 +95,12 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
     /// </summary>
     private FetchTime? _lastSuccessfulFetch;
     private Offset? _sourceHighWatermark;
-    private int _consecutiveEmptyResponses;
+
+    /// <summary>The empty responses since the last batch that no quota or size limit explains.</summary>
+    private int _emptyResponses;
+
+    /// <summary>Whether the source is known to leave gaps at the end of this log, and cannot confirm them.</summary>
+    private bool _isEmptyRangeExpected;
 
     // Gaps.
 
@@ -102,9 +112,10 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
     private Offset? _gapFreeFromOffset;
 
     /// <summary>
-    /// The source's log start offset, from accepting a gap until the copy has passed it. The gap is filled only together
-    /// with the source's first batch, because that batch may begin inside the gap and be impossible to cut. If the
-    /// source deletes more records meanwhile, they are skipped as part of the same gap, without another confirmation.
+    /// The source's log start offset, from accepting a gap until the copy has passed it. The gap is filled only
+    /// together with the source's first batch, because that batch may begin inside the gap and be impossible to cut. If
+    /// the source deletes more records meanwhile, they are skipped as part of the same gap, without another
+    /// confirmation.
     /// </summary>
     private Offset? _skipTarget;
 
@@ -134,6 +145,12 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
     /// <summary>Why it is stopped or waiting; null while it copies.</summary>
     public string? NotCopyingReason { get; private set; } = "The first response from the source has not arrived yet.";
 
+    /// <summary>The offsets for which the source keeps returning no records, or null.</summary>
+    private Gap? EmptyRange =>
+        _emptyResponses >= EmptyResponsesBeforeWaiting && _skipTarget is null && HasBacklog
+            ? new Gap(partition.Partition, FetchOffset.Value, _sourceHighWatermark!.Value.Value) { IsAssumed = true }
+            : null;
+
     public bool IsStoppedPermanently => IsPermanent(StopCause);
 
     /// <summary>
@@ -146,7 +163,7 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
     /// Handles a fetch response, and returns the chunk to append, or null if there is none. The caller must pass the
     /// result of the append to <see cref="OnAppended"/>.
     /// </summary>
-    public ImportChunk? OnFetched(in SourceResponse response, Offset localLogStart, long nowMs)
+    public ImportChunk? OnFetched(in SourceResponse response, Offset localLogStart, long nowMs, Gap[] acceptedGaps)
     {
         if (IsStoppedPermanently)
             return null;
@@ -164,7 +181,7 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
             return null;
         }
 
-        _consecutiveEmptyResponses = IsEmptyBelowHighWatermark(response) ? _consecutiveEmptyResponses + 1 : 0;
+        CountEmptyResponse(response);
         if (_skipTarget is { } target)
             return SkipTo(target, response);
 
@@ -173,12 +190,9 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
         if (isCopyEmpty)
             _syncTimeMs = Math.Max(_syncTimeMs, response.Sent.UnixMs);
 
-        // Repeated empty responses in a compacted topic mean that compaction has removed the log's last batches.
-        var isCompacted = response.TombstoneRetentionMs is not null;
-        var skipsToHighWatermark = _consecutiveEmptyResponses >= EmptyResponsesToSkipToHighWatermark && isCompacted;
-
         // Offsets without records may be skipped only if none of them can have held a tombstone that the copy needs.
-        var skipsOffsets = response.Batches.HasMissingOffsets || skipsToHighWatermark;
+        var emptyEnd = EndOfSkippableRange(response, acceptedGaps);
+        var skipsOffsets = response.Batches.HasMissingOffsets || emptyEnd is not null;
         if (skipsOffsets && !isCopyEmpty && MayHaveMissedTombstone(response.TombstoneRetentionMs, nowMs))
         {
             StopFor(StopKind.Compacted);
@@ -187,11 +201,16 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
 
         RecordSuccessfulFetch(response);
         // A chunk without batches only advances the log end offset.
-        if (skipsToHighWatermark)
-            return new ImportChunk(partition, FetchOffset, Batches: default) { End = response.HighWatermark };
+        if (emptyEnd is { } end)
+            return new ImportChunk(partition, FetchOffset, Batches: default) { End = end };
         if (!response.Batches.Bytes.IsEmpty)
             return new ImportChunk(partition, FetchOffset, response.Batches.Bytes);
         MarkCopyingAndAdvanceSyncTime();
+        if (EmptyRange is { } range)
+            SetWaiting(
+                $"The source returns no records for the offsets {range.From} to {range.To - 1}. It may be busy. "
+                    + "If no consumer gets those records either, skip them with --resume --accept-loss."
+            );
         return null;
     }
 
@@ -199,7 +218,36 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
     /// Whether the source has offsets to copy but returned no batch, although no quota or size limit prevented it.
     /// </summary>
     public bool IsEmptyBelowHighWatermark(in SourceResponse response) =>
-        response.WasUnlimited && response.Batches.Bytes.IsEmpty && response.HighWatermark > FetchOffset;
+        (response.WasUnlimited || response.ConfirmedGapEnd is not null)
+        && response.Batches.Bytes.IsEmpty
+        && response.HighWatermark > FetchOffset;
+
+    private void CountEmptyResponse(in SourceResponse response)
+    {
+        if (IsEmptyBelowHighWatermark(response))
+        {
+            _emptyResponses = Math.Min(_emptyResponses + 1, EmptyResponsesBeforeWaiting);
+            _isEmptyRangeExpected = response.IsFromKafkaBefore4 && response.TombstoneRetentionMs is not null;
+        }
+        else if (!response.Batches.Bytes.IsEmpty || !HasBacklog)
+        {
+            _emptyResponses = 0;
+        }
+    }
+
+    /// <summary>The offset up to which the copy may advance without records, or null.</summary>
+    private Offset? EndOfSkippableRange(in SourceResponse response, Gap[] acceptedGaps)
+    {
+        if (!IsEmptyBelowHighWatermark(response))
+            return null;
+        if (response.ConfirmedGapEnd > FetchOffset)
+            return response.ConfirmedGapEnd;
+        if (EmptyRange is not { } range)
+            return null;
+
+        var accepted = Array.Find(acceptedGaps, gap => gap.IsAssumed && gap.Contains(range.Partition, range.From));
+        return accepted is null ? null : new Offset(Math.Min(accepted.To, range.To));
+    }
 
     /// <summary>
     /// Handles OFFSET_OUT_OF_RANGE, given the source's current start and end offsets. If the operator has accepted the
@@ -266,6 +314,7 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
     private void AdvanceTo(Offset end, LeaderEpoch sourceEpoch)
     {
         (FetchOffset, LastFetchedEpoch) = (end, sourceEpoch);
+        _emptyResponses = 0;
         if (end >= _skipTarget)
             _skipTarget = null;
     }
@@ -319,6 +368,9 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
             Skipped = _lastSkippedGap,
             IntactFrom = _gapFreeFromOffset?.Value,
             Gap = StopCause == StopKind.Gap ? _blockingGap : null,
+            EmptyRange = state == MirrorState.Waiting ? EmptyRange : null,
+            IsEmptyRangeExpected = _isEmptyRangeExpected,
+            ChecksGaps = true,
             Reason = state == MirrorState.Paused ? null : NotCopyingReason,
         };
     }
@@ -369,13 +421,14 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
     }
 
     private bool IsGapAccepted(IEnumerable<Gap> accepted) =>
-        _skipTarget is not null || accepted.Any(gap => gap.Contains(partition.Partition, FetchOffset.Value));
+        _skipTarget is not null
+        || accepted.Any(gap => !gap.IsAssumed && gap.Contains(partition.Partition, FetchOffset.Value));
 
     private void BeginSkipTo(Offset start)
     {
         Invariant.That(start > FetchOffset);
         _skipTarget = start;
-        _consecutiveEmptyResponses = 0;
+        _emptyResponses = 0;
         (StopCause, NotCopyingReason) = (null, null);
     }
 
@@ -386,8 +439,8 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
     private ImportChunk? SkipTo(Offset start, in SourceResponse response)
     {
         Invariant.That(start > FetchOffset);
-        var mayHaveBatches =
-            response.HighWatermark > start && _consecutiveEmptyResponses < EmptyResponsesToSkipToHighWatermark;
+        // This skips only deleted offsets, so it needs no proof that the source has no batch.
+        var mayHaveBatches = response.HighWatermark > start && _emptyResponses < EmptyResponsesBeforeWaiting;
         if (response.Batches.Bytes.IsEmpty && mayHaveBatches)
             return null;
 

@@ -1,6 +1,7 @@
 using Ottla.Client;
 using Ottla.Client.Clusters;
 using Ottla.Client.Connections;
+using Ottla.ClusterCopy.Completeness;
 using Ottla.Network.Connections;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
@@ -47,6 +48,7 @@ internal sealed class SourceFetcher(
     private readonly TombstoneRetention _tombstoneRetention = new(source, host.Time);
     private readonly SourceFetchSession _fetchSession = new();
     private Task _lastReplication = Task.CompletedTask;
+    private bool _isSourceKafkaBefore4;
 
     /// <summary>Fetches repeatedly, until the source broker leads none of the partitions.</summary>
     public async Task Run(CancellationToken cancellation)
@@ -122,6 +124,7 @@ internal sealed class SourceFetcher(
             MinBytes = 1,
             MaxBytes = throttle.ResponseBytes,
         };
+        EmptyResponses.RequestConfirmedGaps(request);
         var hasBacklog = Array.Exists(positions, position => position.HasBacklog);
         var positionsToSend = hasBacklog ? positions : _fetchSession.PrepareRequest(request, positions);
         foreach (var position in positionsToSend.OrderBy(position => position.Partition.LastBatchesReceivedAt))
@@ -158,6 +161,7 @@ internal sealed class SourceFetcher(
         var connection = await source
             .Cluster.ConnectToNode(sourceBrokerId, ConnectionPurpose.Data, cancellation)
             .ConfigureAwait(false);
+        _isSourceKafkaBefore4 = EmptyResponses.IsKafkaBefore4(connection.Versions);
 
         // A zero topic ID means that the source has none, and versions after 12 require one.
         var api = Array.Exists(positions, position => position.Leader.TopicId.IsZero)
@@ -231,9 +235,8 @@ internal sealed class SourceFetcher(
                 RetryLater(position, $"The source returns {data.ErrorCode.ProtocolName()}.");
             else
             {
-                // An empty result means either that compaction removed the records, or that a size limit or quota held
-                // them back. If the source had to return a first batch, and has returned none up to and including this
-                // partition, a limit cannot be the cause.
+                // If the source had to return a first batch, and has returned none up to and including this partition,
+                // no size limit or quota has held the records back.
                 var wasUnlimited = isSessionlessAndUnthrottled && bytesSoFar == 0;
                 var replicated = await Append(position, data, sent, wasUnlimited, cancellation).ConfigureAwait(false);
                 replications.Add(replicated);
@@ -267,6 +270,8 @@ internal sealed class SourceFetcher(
         {
             DivergesAt = data.DivergingEpoch.EndOffset >= 0 ? new Offset(data.DivergingEpoch.EndOffset) : null,
             WasUnlimited = wasUnlimited,
+            ConfirmedGapEnd = EmptyResponses.ConfirmedGapEnd(data),
+            IsFromKafkaBefore4 = _isSourceKafkaBefore4,
             LogStart = new Offset(data.LogStartOffset),
         };
         try

@@ -62,6 +62,9 @@ internal sealed record MirrorRequest(MirrorAction Action, string? Name = null)
     /// </summary>
     public bool IsForced { get; init; }
 
+    /// <summary>A resume skips the offsets for which the source keeps returning no records.</summary>
+    public bool AcceptsLoss { get; init; }
+
     internal bool IsReadOnly => Action is MirrorAction.Describe or MirrorAction.Status;
 }
 

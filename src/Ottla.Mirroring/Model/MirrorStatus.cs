@@ -92,6 +92,20 @@ internal sealed record PartitionStatus(string Topic, int Partition, MirrorState 
     /// </summary>
     public Gap? Gap { get; init; }
 
+    /// <summary>
+    /// The offsets for which the source keeps returning no records, if the partition waits for them. They are skipped
+    /// only once they are stored as an accepted gap.
+    /// </summary>
+    public Gap? EmptyRange { get; init; }
+
+    /// <summary>
+    /// Whether <see cref="EmptyRange"/> needs no operator, because the log is compacted by Apache Kafka before 4.0.
+    /// </summary>
+    public bool IsEmptyRangeExpected { get; init; }
+
+    /// <summary>False if the leader runs an earlier release (see <see cref="TopicState.AreGapsChecked"/>).</summary>
+    public bool ChecksGaps { get; init; }
+
     /// <summary>Why the partition is not being copied, as a message for the operator.</summary>
     public string? Reason { get; init; }
 

@@ -1,8 +1,20 @@
+using System.Text.Json.Serialization;
+
 namespace Ottla.Mirroring.Model;
 
-/// <summary>A range of offsets that the source deleted before they were copied. The end is exclusive.</summary>
+/// <summary>
+/// A range of offsets that the source deleted before they were copied, or that is assumed to be empty. The end is
+/// exclusive.
+/// </summary>
 internal sealed record Gap(int Partition, long From, long To)
 {
+    /// <summary>
+    /// Whether the offsets are still within the source's log, whose leader returns no records for them without
+    /// confirming that it has none.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsAssumed { get; init; }
+
     public bool Contains(int partition, long offset) => partition == Partition && offset >= From && offset < To;
 }
 
@@ -41,6 +53,10 @@ internal sealed record EarlierRetention(long RetentionMs, long UntilMs);
 /// <param name="IsForced">
 /// The promotion, which ends copying and makes the topic writable, began without a comparison with the source.
 /// </param>
+/// <param name="AreGapsChecked">
+/// Every leader has skipped offsets only with evidence, or as one of <paramref name="Gaps"/>. Earlier releases skipped
+/// the rest of a compacted log after a few empty responses. They do not write this mark, and drop it from the state.
+/// </param>
 internal sealed record TopicState(
     string Mirror,
     string SourceId,
@@ -52,7 +68,8 @@ internal sealed record TopicState(
     long[]? PromotedEnds = null,
     EarlierRetention? EarlierRetention = null,
     bool IsProtected = false,
-    bool IsForced = false
+    bool IsForced = false,
+    bool AreGapsChecked = false
 )
 {
     /// <summary>A config value has at most 32,767 characters. These three limits keep the state below that.</summary>
@@ -62,7 +79,8 @@ internal sealed record TopicState(
 
     /// <summary>
     /// Returns the state with gaps that the operator allows the mirror to skip. A gap replaces a narrower one that
-    /// begins at the same offset, and the oldest gaps are dropped at the limit. Returns this object if nothing changes.
+    /// begins at the same offset, and the oldest gaps are dropped at the limit, assumed ones first. Returns this object
+    /// if nothing changes.
     /// </summary>
     public TopicState WithAcceptedGaps(IEnumerable<Gap> gaps)
     {
@@ -71,11 +89,13 @@ internal sealed record TopicState(
         if (added.Count == 0)
             return this;
 
-        var notReplaced = known.ExceptBy(added.Select(StartOf), StartOf);
+        var notReplaced = known.ExceptBy(added.Select(StartOf), StartOf).OrderByDescending(gap => gap.IsAssumed);
         return this with { Gaps = [.. notReplaced.Concat(added).TakeLast(GapsMax)] };
 
         bool IsCoveredByKnownGap(Gap gap) =>
-            known.Any(old => old.Contains(gap.Partition, gap.From) && old.To >= gap.To);
+            known.Any(old =>
+                old.IsAssumed == gap.IsAssumed && old.Contains(gap.Partition, gap.From) && old.To >= gap.To
+            );
 
         static (int Partition, long From) StartOf(Gap gap) => (gap.Partition, gap.From);
     }

@@ -44,7 +44,16 @@ internal sealed record Checkpoint(
     public IReadOnlyList<TopicPartition> UnreadablePartitions { get; init; } = [];
 
     /// <summary>The source's groups of all types that match the mirror's pattern.</summary>
-    public IReadOnlyList<GroupListing> ListedGroups { get; init; } = [];
+    public GroupList Listing { get; init; } = new([], GroupCoverage.Unchecked);
+
+    /// <summary>Whether the coordinators were checked, as far as the rights of the mirror's user allow.</summary>
+    public bool WereCoordinatorsChecked { get; init; }
+
+    /// <summary>Whether a check has found no sign that a group or its offsets are missing.</summary>
+    public bool HasAllGroups =>
+        WereCoordinatorsChecked && !Listing.IsPartial && Groups.All(group => group.Error == ErrorCode.None);
+
+    public IReadOnlyList<GroupListing> ListedGroups => Listing.Groups;
 
     public IReadOnlyList<GroupOffsetsResult> Groups => Progress.Groups;
 

@@ -1,5 +1,6 @@
 using Ottla.Client.Admin;
 using Ottla.Client.Clusters;
+using Ottla.ClusterCopy.Completeness;
 using Ottla.ClusterCopy.Ordering;
 using Ottla.ClusterCopy.State;
 using Ottla.Mirroring.Model;
@@ -29,43 +30,66 @@ internal sealed class CheckpointReader(
     /// <summary>How long to wait for a group's pending transactional commit.</summary>
     private const int StableWaitMs = 2_000;
 
+    /// <summary>How long a promotion waits for a coordinator that is moving or loading.</summary>
+    private const int CoordinatorWaitMs = 5_000;
+
+    private readonly CheckedGroupLister _lister = new(source.Admin, cancellation);
+
     /// <summary>
     /// Takes a checkpoint with the last committed offsets, without waiting for pending transactional commits.
     /// </summary>
     /// <param name="knownGroups">
     /// Groups to read even if they are not listed, as happens while their coordinator changes.
     /// </param>
-    public Task<Checkpoint> Take(IEnumerable<string> knownGroups) =>
-        Read(listed => GroupOffsetReader.Read(source.Admin, listed.Union(knownGroups), cancellation));
+    /// <param name="checksCoordinators">
+    /// Whether a decision depends on having every group. With Apache Kafka, the check takes further requests.
+    /// </param>
+    public Task<Checkpoint> Take(IEnumerable<string> knownGroups, bool checksCoordinators) =>
+        Read(checksCoordinators ? 0 : null, list =>
+            GroupOffsetReader.Read(source.Admin, MirroredConsumersOf(list).Union(knownGroups), cancellation)
+        );
 
     /// <summary>
     /// Takes a checkpoint with group offsets for the given partitions only. A group with a pending transactional commit
-    /// for them gets an error.
+    /// for them gets an error. It waits briefly for missing coordinators.
     /// </summary>
-    public Task<Checkpoint> TakeWithStableGroupOffsets(IReadOnlyCollection<TopicPartition> partitions) =>
-        Read(_ => GroupOffsetCopy.Read(source.Admin, mirror.IncludesGroup, partitions, StableWaitMs, cancellation));
+    public Task<Checkpoint> TakeWithStableGroupOffsets(
+        IReadOnlyCollection<TopicPartition> partitions,
+        IEnumerable<string> knownGroups
+    ) => Read(CoordinatorWaitMs, async list =>
+        {
+            var unlisted = await _lister.FindUnlistedGroupsToRead(list, knownGroups).ConfigureAwait(false);
+            var groups = MirroredConsumersOf(list).Concat(unlisted);
+            return await GroupOffsetCopy
+                .Read(source.Admin, groups, partitions, StableWaitMs, cancellation)
+                .ConfigureAwait(false);
+        });
 
     /// <summary>
     /// Reads the log start offsets, the group offsets, the topics and the end offsets, in this order. The topics and
     /// end offsets then include everything that a group produced before it committed its offsets.
     /// </summary>
-    /// <param name="readOffsets">
-    /// Reads the committed offsets, given the IDs of the mirror's listed consumer groups.
-    /// </param>
-    private async Task<Checkpoint> Read(Func<IEnumerable<string>, Task<List<GroupOffsetsResult>>> readOffsets)
+    /// <param name="coordinatorWaitMs">How long to wait for missing coordinators. Null does not check them.</param>
+    /// <param name="readOffsets">Reads the committed offsets, given the source's list of groups.</param>
+    private async Task<Checkpoint> Read(
+        int? coordinatorWaitMs,
+        Func<GroupList, Task<List<GroupOffsetsResult>>> readOffsets
+    )
     {
         var begunMs = host.MonotonicMs;
         var view = host.CurrentView();
         var mirroredTopics = view.TopicsCopiedBy(mirror).ToList();
         var orderedReader = new OrderedSourceReader(source.CreateFailFastOffsetReader(cancellation));
         // ReadProgress reads the log start offsets, and then calls back for the group offsets.
-        List<GroupListing> listedGroups = [];
+        GroupList? list = null;
         var progress = await orderedReader
             .ReadProgress(mirroredTopics.SelectMany(localTopic => localTopic.Partitions), async () =>
             {
-                listedGroups = await ListMirroredGroups().ConfigureAwait(false);
-                var consumerGroups = listedGroups.Where(group => !GroupOffsetCopy.IsShareGroup(group));
-                return await readOffsets(consumerGroups.Select(group => group.Id)).ConfigureAwait(false);
+                var listing = coordinatorWaitMs is { } waitMs
+                    ? _lister.List(waitMs)
+                    : source.Admin.Groups.ListWithCoverage(states: [], types: [], cancellation);
+                list = await listing.ConfigureAwait(false);
+                return await readOffsets(list).ConfigureAwait(false);
             })
             .ConfigureAwait(false);
 
@@ -97,16 +121,13 @@ internal sealed class CheckpointReader(
         )
         {
             UnreadablePartitions = [.. hiddenPartitions, .. partitionsWithoutEndOffset],
-            ListedGroups = listedGroups,
+            Listing = list! with { Groups = [.. list.Groups.Where(group => mirror.IncludesGroup(group.Id))] },
+            WereCoordinatorsChecked = coordinatorWaitMs is not null,
         };
     }
 
-    private async Task<List<GroupListing>> ListMirroredGroups()
-    {
-        // Empty filters list the groups of all states and types.
-        var all = await source.Admin.Groups.List([], [], cancellation).ConfigureAwait(false);
-        return [.. all.Where(group => mirror.IncludesGroup(group.Id))];
-    }
+    private IEnumerable<string> MirroredConsumersOf(GroupList list) =>
+        GroupOffsetCopy.ConsumerGroupsOf(list.Groups).Where(mirror.IncludesGroup);
 
     private static HashSet<TopicPartition> PartitionsBeingCopied(
         List<MirroredTopic> mirroredTopics,

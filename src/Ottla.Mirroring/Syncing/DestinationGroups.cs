@@ -27,6 +27,9 @@ internal sealed class DestinationGroups(Destination destination)
     /// </summary>
     public Dictionary<string, ErrorCode> Errors { get; } = [];
 
+    /// <summary>Why some of the destination's groups were not listed, or null.</summary>
+    public string? WhyPartial { get; private set; }
+
     /// <summary>The log start offsets. Partitions without a leader are left out.</summary>
     public Dictionary<TopicPartition, long> LogStartOffsets { get; private set; } = [];
 
@@ -47,9 +50,12 @@ internal sealed class DestinationGroups(Destination destination)
     {
         var result = new DestinationGroups(destination);
         var partitions = topics.SelectMany(topic => topic.Partitions).ToHashSet();
-        var allGroups = await destination.Admin.Groups.List(states: [], types: [], cancellation).ConfigureAwait(false);
-        var mirroredGroups = allGroups
-            .Where(group => !GroupOffsetCopy.IsShareGroup(group) && (mirror is null || mirror.IncludesGroup(group.Id)))
+        var list = await destination.Admin.Groups.ListWithCoverage([], [], cancellation).ConfigureAwait(false);
+        result.WhyPartial = list.IsPartial ? list.Reason : null;
+        var mirroredGroups = list
+            .Groups.Where(group =>
+                !GroupOffsetCopy.IsShareGroup(group) && (mirror is null || mirror.IncludesGroup(group.Id))
+            )
             .ToList();
         // A group with members would reject the mirror's commit with this error. Recording it now makes Commit skip the
         // group.

@@ -75,8 +75,10 @@ internal sealed class GroupOffsetSync(SourceCluster source, Destination destinat
         var localGroups = await DestinationGroups
             .Read(destination, mirror, host.CurrentView().TopicsCopiedBy(mirror), cancellation)
             .ConfigureAwait(false);
+        // A gap is accepted automatically if every group has consumed it.
+        var waitsAtGap = reports.Partitions.Values.Any(status => status.Gap is not null);
         var latest = await new CheckpointReader(mirror, source, host, cancellation)
-            .Take(localGroups.CopiedOffsets.Select(entry => entry.Group))
+            .Take(localGroups.CopiedOffsets.Select(entry => entry.Group), checksCoordinators: waitsAtGap)
             .ConfigureAwait(false);
         LatestCheckpoint = latest;
         // Queue the new checkpoint, and get the newest queued one that has passed, if any.

@@ -35,6 +35,8 @@ internal sealed class GroupReport(Checkpoint source, DestinationGroups destinati
     /// <summary>The groups that cannot be read or written.</summary>
     public IEnumerable<string> DescribeFailedGroups()
     {
+        if (source.Listing.IsPartial)
+            yield return $"Some groups of the source cannot be read: {source.Listing.Reason}.";
         foreach (var (group, sourceError, _) in source.Groups)
         {
             var destinationError = destination.Errors.GetValueOrDefault(group);

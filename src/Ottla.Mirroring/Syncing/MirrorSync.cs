@@ -193,9 +193,11 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
         if (reports.WasConnectionClosed)
             await destination.ImportClientFor(mirror.Name).CheckBrokers(cancellation).ConfigureAwait(false);
         var topics = host.CurrentView().TopicsCopiedBy(mirror).ToList();
+        var earlierCheckpoint = GroupOffsets.LatestCheckpoint;
         await TryStep("Group offsets are not copied", SyncGroupOffsets(mirror, reports, cancellation))
             .ConfigureAwait(false);
-        var stateUpdater = new TopicStateUpdater(reports, GroupOffsets.LatestCheckpoint);
+        var hasNewCheckpoint = !ReferenceEquals(GroupOffsets.LatestCheckpoint, earlierCheckpoint);
+        var stateUpdater = new TopicStateUpdater(reports, hasNewCheckpoint ? GroupOffsets.LatestCheckpoint : null);
         // Skip the topics that were deleted or recreated while the group offsets were copied.
         var changes = topics
             .Where(topic => host.CurrentView().Topics.GetValueOrDefault(topic.Name)?.Id == topic.Id)

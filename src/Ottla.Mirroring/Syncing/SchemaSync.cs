@@ -16,13 +16,6 @@ namespace Ottla.Mirroring.Syncing;
 /// </remarks>
 internal sealed class SchemaSync(SourceCluster source, MirrorHost host)
 {
-    /// <summary>
-    /// How many schema IDs are skipped when mirroring ends without a final copy of the schemas. The source may have
-    /// used these IDs in records that were copied. The number is far more than a source registers during an outage, and
-    /// a small part of all IDs.
-    /// </summary>
-    public const int ReservedIds = 100_000;
-
     private const int CollisionsShown = 3;
 
     /// <summary>
@@ -31,34 +24,39 @@ internal sealed class SchemaSync(SourceCluster source, MirrorHost host)
     /// </summary>
     private const int DownloadIntervalMs = 600_000;
 
-    private const string PlaceholderSubject = "ottla-reserved-ids";
-
     private static readonly TopicPartition _schemasPartition = new("_schemas", 0);
 
-    /// <summary>The last full download of the source's registry.</summary>
-    private SchemaExport? _lastDownload;
     private long _schemasEndOffsetAtLastDownload;
     private Deadline _nextDownload = Deadline.In(host.Time, 0);
     private bool _isLastDownloadCopied;
 
-    /// <summary>Ends the import mode. It can be repeated.</summary>
+    /// <summary>The last full download of the source's registry.</summary>
+    public SchemaExport? LastDownload { get; private set; }
+
+    /// <summary>Reserves the source's IDs, and ends the import mode. It can be repeated.</summary>
     /// <param name="registry">This cluster's registry.</param>
-    /// <param name="isComplete">
-    /// Whether all of the source's schemas are known to be copied. If not, <see cref="ReservedIds"/> IDs are skipped,
-    /// so that a new schema cannot take an ID that copied records use.
-    /// </param>
+    /// <param name="lastDownload">Null if this broker has none.</param>
+    /// <param name="isCurrent">Whether it was downloaded after the last record was copied.</param>
     /// <param name="cancellation">Ends the requests.</param>
-    public static async Task EndImportMode(RegistryClient registry, bool isComplete, CancellationToken cancellation)
+    public static async Task EndImportMode(
+        RegistryClient registry,
+        SchemaExport? lastDownload,
+        bool isCurrent,
+        CancellationToken cancellation
+    )
     {
-        var writer = new SchemaWriter(registry, cancellation);
-        if (!isComplete)
+        var source = lastDownload ?? new SchemaExport([], new Dictionary<string, JsonElement>());
+        if (!isCurrent)
         {
-            var versions = await SchemaExport.ReadVersions(registry, cancellation).ConfigureAwait(false);
-            await ReserveIds(versions, writer).ConfigureAwait(false);
+            // Another broker may have copied schemas since that download.
+            var copied = await SchemaExport.ReadVersions(registry, cancellation).ConfigureAwait(false);
+            source = source with { Versions = [.. source.Versions, .. copied] };
         }
 
+        await SchemaIdReservation.Reserve(registry, source, isCurrent, cancellation).ConfigureAwait(false);
+
         // The empty scope is the whole registry.
-        await writer.SetMode("", "READWRITE").ConfigureAwait(false);
+        await new SchemaWriter(registry, cancellation).SetMode("", "READWRITE").ConfigureAwait(false);
     }
 
     /// <summary>Compares the two registries and returns what an import would do. It writes nothing.</summary>
@@ -107,20 +105,20 @@ internal sealed class SchemaSync(SourceCluster source, MirrorHost host)
     {
         var endOffset = await ReadSchemasTopicEndOffset(cancellation).ConfigureAwait(false);
         var mayBeCurrent = trustsLastRun && !_nextDownload.Passed && endOffset == _schemasEndOffsetAtLastDownload;
-        if (mayBeCurrent && _lastDownload is not null)
+        if (mayBeCurrent && LastDownload is not null)
         {
-            var seemsCurrent = await _lastDownload
+            var seemsCurrent = await LastDownload
                 .SeemsCurrent(source.CreateRegistryClient(), cancellation)
                 .ConfigureAwait(false);
             if (seemsCurrent)
-                return _lastDownload;
+                return LastDownload;
         }
 
-        _lastDownload = await SchemaExport.Read(source.CreateRegistryClient(), cancellation).ConfigureAwait(false);
+        LastDownload = await SchemaExport.Read(source.CreateRegistryClient(), cancellation).ConfigureAwait(false);
         _schemasEndOffsetAtLastDownload = endOffset;
         _nextDownload = Deadline.In(host.Time, DownloadIntervalMs);
         _isLastDownloadCopied = false;
-        return _lastDownload;
+        return LastDownload;
     }
 
     /// <summary>Returns 0 if the source's `_schemas` topic is not visible or cannot be read.</summary>
@@ -133,36 +131,5 @@ internal sealed class SchemaSync(SourceCluster source, MirrorHost host)
             .ReadHighWatermarks(partitions)
             .ConfigureAwait(false);
         return endOffsets.GetValueOrDefault(_schemasPartition);
-    }
-
-    /// <summary>
-    /// Reserves IDs by adding and deleting a placeholder schema. The registry remembers each context's highest ID even
-    /// after that schema is deleted.
-    /// </summary>
-    private static async Task ReserveIds(List<ExportedSchema> versions, SchemaWriter writer)
-    {
-        // Ignore a placeholder that an interrupted run has left, so that a retry reserves the same range.
-        var idsByContext = versions
-            .Where(schema => schema.Subject != schema.Context + PlaceholderSubject)
-            .ToLookup(schema => schema.Context, schema => (long)schema.Id);
-        // The placeholder is the Avro schema "null".
-        var content = JsonElement.Parse("""{"schema":"\"null\""}""");
-        // The default context, whose name is empty, is included even if it has no schemas.
-        foreach (var context in idsByContext.Select(same => same.Key).Union([""]))
-        {
-            var highestId = idsByContext[context].DefaultIfEmpty().Max();
-            var id = int.CreateSaturating(highestId + ReservedIds);
-            var placeholder = new ExportedSchema(
-                context + PlaceholderSubject,
-                Version: id,
-                Id: id,
-                IsDeleted: false,
-                content
-            );
-            await writer.SetMode(placeholder.Subject, SchemaWriter.ImportMode).ConfigureAwait(false);
-            await writer.Add(placeholder).ConfigureAwait(false);
-            await writer.SoftDelete(placeholder).ConfigureAwait(false);
-            await writer.HardDelete(placeholder).ConfigureAwait(false);
-        }
     }
 }

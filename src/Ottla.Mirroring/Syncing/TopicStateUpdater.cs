@@ -17,7 +17,7 @@ namespace Ottla.Mirroring.Syncing;
 /// `delete.retention.ms`, the source may have removed an uncopied tombstone.
 /// </remarks>
 /// <param name="reports">The status of each partition, from its leader.</param>
-/// <param name="latest">The latest snapshot of the source's group offsets, or null.</param>
+/// <param name="latest">This round's snapshot of the source's group offsets, or null.</param>
 internal sealed class TopicStateUpdater(LeaderReports reports, Checkpoint? latest)
 {
     /// <summary>
@@ -40,6 +40,8 @@ internal sealed class TopicStateUpdater(LeaderReports reports, Checkpoint? lates
         var statuses = topic.Partitions.Select(reports.Partitions.GetValueOrDefault).ToList();
         var reportedStatuses = statuses.OfType<PartitionStatus>().ToList();
         var state = WithGaps(WithStops(topic.State, reportedStatuses), reportedStatuses);
+        if (state.AreGapsChecked && reportedStatuses.Exists(status => !status.ChecksGaps))
+            state = state with { AreGapsChecked = false };
 
         // The topic's sync time is known only if every partition has reported one, and is the oldest of them.
         if (statuses.Exists(status => status?.SyncedMs is null))
@@ -89,24 +91,29 @@ internal sealed class TopicStateUpdater(LeaderReports reports, Checkpoint? lates
 
     /// <summary>
     /// Extends the accepted gaps to what the leaders really skipped, and accepts gaps that all groups have consumed.
+    /// It also accepts the empty ranges that older releases of Kafka leave.
     /// </summary>
     private TopicState WithGaps(TopicState state, List<PartitionStatus> statuses)
     {
         // A leader skips more than the accepted gap if the source has deleted more records since the gap was accepted.
         var skipped = statuses.Select(status => status.Skipped).OfType<Gap>();
         var widenedGaps = skipped.Where(gap =>
-            (state.Gaps ?? []).Any(accepted => accepted.Contains(gap.Partition, gap.From))
+            (state.Gaps ?? []).Any(accepted => !accepted.IsAssumed && accepted.Contains(gap.Partition, gap.From))
         );
         var consumedGaps = statuses
             .Where(HaveAllGroupsConsumedGap)
             .Take(TopicState.GapsMax)
             .Select(status => status.Gap!);
-        return state.WithAcceptedGaps(widenedGaps).WithAcceptedGaps(consumedGaps);
+        var expectedGaps = statuses.Where(status => status.IsEmptyRangeExpected).Select(status => status.EmptyRange);
+        return state
+            .WithAcceptedGaps(expectedGaps.OfType<Gap>())
+            .WithAcceptedGaps(widenedGaps)
+            .WithAcceptedGaps(consumedGaps);
     }
 
     /// <summary>
     /// Whether the partition has stopped at a gap that all of its consumer groups have consumed at the source. False if
-    /// it has no groups.
+    /// it has no groups, or if a group may be missing in the snapshot.
     /// </summary>
     /// <remarks>
     /// Such a gap is accepted automatically. Stopping the partition would not bring those records back for other
@@ -114,7 +121,7 @@ internal sealed class TopicStateUpdater(LeaderReports reports, Checkpoint? lates
     /// </remarks>
     private bool HaveAllGroupsConsumedGap(PartitionStatus status)
     {
-        if (status.Gap is not { } gap)
+        if (status.Gap is not { } gap || latest is not { HasAllGroups: true })
             return false;
 
         // Without groups, the lowest offset counts as 0.

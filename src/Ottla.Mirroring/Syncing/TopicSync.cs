@@ -183,7 +183,7 @@ internal sealed class TopicSync(Mirror mirror, SourceCluster source, Destination
     {
         var configs = _sourceConfigs[topic.Name]
             .Values.ToDictionary(config => config.Key, string? (config) => config.Value);
-        var initialState = new TopicState(mirror.Name, topic.Id.ToString());
+        var initialState = new TopicState(mirror.Name, topic.Id.ToString(), AreGapsChecked: true);
         configs[ImportState.MirrorStateName] = MirroredTopic.FormatStateConfig(version: 1, initialState);
         // The import owner marks the topic as read-only for clients, so that only this mirror can append to it.
         return destination

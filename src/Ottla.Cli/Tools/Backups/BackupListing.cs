@@ -143,7 +143,7 @@ internal sealed class BackupListing(BackupStore store, CliContext context)
 
         table.Write(context);
         if (context.Format != OutputFormat.Json)
-            new BackupReport(context).WriteNotes(backup.Notes);
+            new BackupReport(context).WriteNotes([.. backup.Notes, .. backup.WarnOfUncheckedTopics(backup.Topics)]);
     }
 
     private readonly record struct BackupAge(string Id, long Seconds);

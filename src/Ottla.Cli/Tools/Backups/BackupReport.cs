@@ -129,8 +129,9 @@ internal sealed class BackupReport(CliContext context)
     /// </summary>
     public bool WriteVerification(List<VerifiedBackup> backups)
     {
-        foreach (var (id, files, bytes, failures) in backups)
+        foreach (var backup in backups)
         {
+            var (id, files, bytes, failures) = backup;
             var problems = failures.Select(failure => failure.Message).ToList();
             var condition = failures.All(failure => failure.IsStoreFailure) ? "cannot be read" : "is damaged";
             var isIntact = problems.Count == 0;
@@ -145,9 +146,10 @@ internal sealed class BackupReport(CliContext context)
                     ["files"] = files,
                     ["bytes"] = bytes,
                     ["problems"] = ToJsonArray(problems),
+                    ["notes"] = NotesToJson(backup.Warnings),
                 },
                 text,
-                []
+                backup.Warnings
             );
         }
 
@@ -162,6 +164,7 @@ internal sealed class BackupReport(CliContext context)
             {
                 Note.Gap => "Gap",
                 Note.Truncated or Note.Replaced or Note.AtRisk or Note.Clock or Note.Immutable => "Warning",
+                Note.Skipped or Note.Unchecked or Note.Retention => "Warning",
                 Note.Incomplete => "Incomplete",
                 Note.NotSaved => "Not saved",
                 Note.NotRestored => "Not restored",

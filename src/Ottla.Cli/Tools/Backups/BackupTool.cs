@@ -26,6 +26,7 @@ internal sealed class BackupTool : OptionTool
     private readonly TransferOptions _transferOptions;
     private readonly StoreOptions _storeOptions;
     private readonly Option _to;
+    private readonly Option _acceptLoss;
     private readonly Option _from;
     private readonly Option _list;
     private readonly Option _verify;
@@ -42,6 +43,11 @@ internal sealed class BackupTool : OptionTool
             "to",
             StoreOptions.ValueDescription,
             "Make a backup in this store. Only records that it lacks are copied. " + StoreOptions.Forms
+        );
+        _acceptLoss = Parser.Flag(
+            "accept-loss",
+            "With --to: give up what this user may no longer read, and offsets for which a leader keeps returning no "
+                + "records. Later backups are complete without them."
         );
         _from = Parser.Value("from", StoreOptions.ValueDescription, "The store to list, verify or prune.");
         _list = Parser.Flag("list", "List the backups, or with --backup the topics of one.");
@@ -109,6 +115,7 @@ internal sealed class BackupTool : OptionTool
             throw new OptionException("Give exactly one of --to, --list, --verify, --prune and --max-age.");
 
         options.RejectCombination(_to, _from, _backupId);
+        options.RejectCombination(_from, _acceptLoss);
 
         // The actions with --from use only the store, not a cluster. Of these, only --max-age selects topics.
         options.RejectCombination(_from, _transferOptions.Server, _transferOptions.Config, _transferOptions.Registry);
@@ -141,6 +148,7 @@ internal sealed class BackupTool : OptionTool
             var settings = new BackupOptions(topics, cluster.Registry, meter.Report, fetchBytes)
             {
                 Excluded = excluded,
+                AcceptsLoss = options.Has(_acceptLoss),
             };
             return await new BackupRun(admin, store, settings, context.Cancelled).Run(Machine.NewRandom());
         }

@@ -31,6 +31,7 @@ internal sealed class MirrorTool : OptionTool
     private readonly Option _syncInterval;
     private readonly Option _holdBytes;
     private readonly Option _force;
+    private readonly Option _acceptLoss;
     private readonly Option _dryRun;
     private readonly Option _timeout;
 
@@ -111,6 +112,10 @@ internal sealed class MirrorTool : OptionTool
         _force = Parser.Flag(
             "force",
             "With --promote: do without the source, and abort open transactions. With --resume: skip records that the source has deleted."
+        );
+        _acceptLoss = Parser.Flag(
+            "accept-loss",
+            "With --resume: skip the offsets for which the source keeps returning no records."
         );
         _timeout = Parser.Value("timeout-ms", "Integer: ms", "How long --promote waits for the copy.", "600000");
         AddOutputOption();
@@ -240,11 +245,11 @@ internal sealed class MirrorTool : OptionTool
             MirrorAction.Create => [.. SettingOptions, _acls, _schemas],
             MirrorAction.Alter => SettingOptions,
             MirrorAction.Promote => [.. _topics.AllOptions, _force, _timeout, _dryRun],
-            MirrorAction.Resume => [.. _topics.AllOptions, _force],
+            MirrorAction.Resume => [.. _topics.AllOptions, _force, _acceptLoss],
             MirrorAction.Describe => [],
             _ => _topics.AllOptions,
         };
-        var actionSpecific = SettingOptions.Concat([_acls, _schemas, _force, _timeout, _dryRun]);
+        var actionSpecific = SettingOptions.Concat([_acls, _schemas, _force, _acceptLoss, _timeout, _dryRun]);
         options.RejectCombination(actionFlag, [.. actionSpecific.Except(allowed)]);
     }
 
@@ -265,6 +270,7 @@ internal sealed class MirrorTool : OptionTool
             CopiesAcls = options.Has(_acls),
             CopiesSchemas = options.Has(_schemas),
             IsForced = options.Has(_force),
+            AcceptsLoss = options.Has(_acceptLoss),
         };
     }
 }

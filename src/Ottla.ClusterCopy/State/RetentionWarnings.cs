@@ -1,13 +1,12 @@
 using Ottla.Configuration.Changes;
 using Ottla.Configuration.Definitions;
 using Ottla.Configuration.Effective;
-using Ottla.Mirroring.Model;
 
-namespace Ottla.Mirroring.Commands;
+namespace Ottla.ClusterCopy.State;
 
 /// <summary>
-/// Warns of this cluster's defaults that keep fewer records than a mirrored topic's configs. After a promotion, a tool
-/// that applies a file can remove those configs. No I/O.
+/// Warns of a destination's defaults that keep fewer records than the configs of a mirrored or restored topic. Once the
+/// topic is writable, a tool that applies a file can remove those configs. No I/O.
 /// </summary>
 internal sealed class RetentionWarnings(EffectiveConfig destination)
 {
@@ -18,7 +17,7 @@ internal sealed class RetentionWarnings(EffectiveConfig destination)
     private static readonly string[] _compactionConfigs = ["delete.retention.ms", "min.compaction.lag.ms"];
 
     /// <summary>Topics with the same value share one warning.</summary>
-    public IEnumerable<string> For(IEnumerable<MirroredTopic> topics) =>
+    public IEnumerable<string> For(IEnumerable<(string Name, IReadOnlyDictionary<string, string> Configs)> topics) =>
         from topic in topics
         from name in ConfigsAtRisk(topic.Configs)
         group topic.Name by Describe(name, topic.Configs) into affected
@@ -48,8 +47,8 @@ internal sealed class RetentionWarnings(EffectiveConfig destination)
         configs.TryGetValue(name, out var value)
             ? $"{name}={value} is copied from the source, and this cluster's default of {DefaultOf(name)} would keep "
                 + "less. If a tool such as Terraform manages the configs, add this one to its files before it runs."
-            : $"the source's {name} is missing, so this cluster's default of {DefaultOf(name)} applies after the "
-                + "promotion. It may keep less, so set that config on the topic.";
+            : $"the source's {name} is missing, so this cluster's default of {DefaultOf(name)} applies once the "
+                + "topic is writable. It may keep less, so set that config on the topic.";
 
     private ConfigValue DefaultOf(string name) => destination.TopicValueOf(name, EffectiveConfig.None);
 

@@ -1,0 +1,90 @@
+using Ottla.Backup.Format;
+using Ottla.Client;
+using Ottla.Client.Admin;
+using Ottla.ClusterCopy.Completeness;
+using Ottla.ClusterCopy.State;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Backup.Saving;
+
+/// <summary>A share group's start offsets and configs, or the reasons why they are unknown.</summary>
+internal sealed record ShareGroupResult(SavedGroup Group, ErrorCode OffsetsError, ErrorCode ConfigsError);
+
+/// <summary>What one pass of a backup has read of the source's groups.</summary>
+/// <param name="Consumers">The consumer groups that have an error, or offsets for the backup's partitions.</param>
+internal sealed record GroupReading(GroupList List, List<GroupOffsetsResult> Consumers, List<ShareGroupResult> Shares);
+
+/// <summary>
+/// Reads the offsets of the listed groups, and of those that the previous backup has. Not thread-safe.
+/// </summary>
+/// <remarks>
+/// A list omits groups whose coordinator is away, and those that the user may no longer describe. So a previous group
+/// counts as deleted only if the list is known to have all groups, or if its coordinator says so.
+/// </remarks>
+internal sealed class GroupReader(AdminClient admin, Manifest? previous, CancellationToken cancellation)
+{
+    private readonly CheckedGroupLister _lister = new(admin, cancellation);
+
+    /// <summary>
+    /// After an outage has taken the full timeout once, the rest of the run does not wait for it again.
+    /// </summary>
+    private int _timeoutMs = admin.Calls.Options.ApiTimeoutMs;
+
+    public async Task<GroupReading> Read(List<TopicPartition> partitions)
+    {
+        var list = await _lister.List(_timeoutMs);
+        if (list.IsPartial)
+            ShortenTimeout();
+        var known = (previous?.Groups ?? []).ToDictionary(group => group.Id);
+        var unlisted = (await _lister.FindUnlistedGroupsToRead(list, known.Keys)).ConvertAll(id => known[id]);
+        var listedShares = list.Groups.Where(GroupOffsetCopy.IsShareGroup).Select(group => group.Id);
+        var shareIds = listedShares.Concat(unlisted.Where(group => group.IsShareGroup).Select(group => group.Id));
+        var consumerIds = GroupOffsetCopy
+            .ConsumerGroupsOf(list.Groups)
+            .Concat(unlisted.Where(group => !group.IsShareGroup).Select(group => group.Id));
+
+        HashSet<TopicPartition> selected = [.. partitions];
+        List<ShareGroupResult> shares = [];
+        foreach (var id in shareIds)
+            shares.Add(await ReadShareGroup(id, selected));
+        var consumers = await GroupOffsetCopy.Read(admin, consumerIds, partitions, _timeoutMs, cancellation);
+        return new GroupReading(list, consumers, shares);
+    }
+
+    private async Task<ShareGroupResult> ReadShareGroup(string id, HashSet<TopicPartition> partitions)
+    {
+        var group = new SavedGroup(id, IsShareGroup: true, Offsets: []);
+        try
+        {
+            var offsets = await admin.Calls.Cluster.Retry(
+                "listShareGroupOffsets",
+                _timeoutMs,
+                token => admin.ShareGroups.Offsets(id, token),
+                cancellation
+            );
+            var saved = offsets
+                .Where(entry => partitions.Contains(entry.Key))
+                .Select(entry => new SavedOffset(entry.Key.Topic, entry.Key.Partition, entry.Value.StartOffset, ""));
+            group = group with { Offsets = [.. saved] };
+        }
+        catch (BrokerException failure)
+        {
+            if (failure.IsRetriable)
+                ShortenTimeout();
+            var error = failure.Code == ErrorCode.GroupIdNotFound ? ErrorCode.None : failure.Code;
+            return new ShareGroupResult(group, error, ErrorCode.None);
+        }
+
+        try
+        {
+            group = group with { Configs = await GroupConfigCopy.Read(admin, id, cancellation) };
+            return new ShareGroupResult(group, ErrorCode.None, ErrorCode.None);
+        }
+        catch (BrokerException refused) when (!refused.IsRetriable)
+        {
+            return new ShareGroupResult(group, ErrorCode.None, refused.Code);
+        }
+    }
+
+    private void ShortenTimeout() => _timeoutMs = Math.Min(_timeoutMs, GroupOffsetCopy.TimeoutAfterOutageMs);
+}
