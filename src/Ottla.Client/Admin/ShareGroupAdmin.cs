@@ -85,7 +85,8 @@ public sealed class ShareGroupAdmin
     /// <summary>Returns the group's progress in all partitions that it has read.</summary>
     /// <remarks>
     /// A partition with a retriable error is retried until the timeout, and never left out. The broker leaves out
-    /// deleted topics, and topics that the user may not describe.
+    /// deleted topics, and topics that the user may not describe. Apache Kafka reports no error for a partition whose
+    /// share coordinator is offline; the client notices that only if the user may describe <c>__share_group_state</c>.
     /// </remarks>
     /// <exception cref="BrokerException">
     /// There is no such group, or the state of a partition cannot be read. The message names those partitions.
@@ -93,7 +94,11 @@ public sealed class ShareGroupAdmin
     public async Task<IReadOnlyDictionary<TopicPartition, ShareOffset>> Offsets(
         string groupId,
         CancellationToken cancellation = default
-    ) => (await CompleteOffsets(groupId, cancellation).ConfigureAwait(false)).Started;
+    )
+    {
+        var reader = new ShareOffsetReader(_calls, groupId) { ChecksUnstarted = true };
+        return (await reader.Read(cancellation).ConfigureAwait(false)).Started;
+    }
 
     /// <summary>Sets the start offsets of a group that has no members.</summary>
     /// <exception cref="BrokerException">
@@ -166,69 +171,22 @@ public sealed class ShareGroupAdmin
         return [.. response.Responses.Select(t => new Result(t.TopicName, t.ErrorCode, t.ErrorMessage))];
     }
 
-    /// <summary>Like <see cref="Offsets"/>, but also returns the partitions without a start offset.</summary>
-    internal Task<ShareGroupOffsets> CompleteOffsets(string groupId, CancellationToken cancellation) =>
-        ReadOffsets(groupId, _calls.Options.ApiTimeoutMs, acceptsErrors: false, cancellation);
+    /// <summary>Returns the partitions in which the group has state, also those without a start offset.</summary>
+    /// <exception cref="BrokerException">There is no such group, or a partition's state cannot be read.</exception>
+    internal async Task<List<TopicPartition>> Partitions(string groupId, CancellationToken cancellation)
+    {
+        var offsets = await new ShareOffsetReader(_calls, groupId).Read(cancellation).ConfigureAwait(false);
+        return [.. offsets.Partitions];
+    }
 
-    /// <summary>Returns the first response, with the errors of its partitions. For status displays.</summary>
-    /// <param name="timeoutMs">A broker delays the whole response while it waits for a share coordinator.</param>
+    /// <summary>Like <see cref="Offsets"/>, but returns the errors of partitions instead of retrying them.</summary>
+    internal Task<ShareGroupOffsets> AvailableOffsets(string groupId, CancellationToken cancellation) =>
+        new ShareOffsetReader(_calls, groupId) { AcceptsErrors = true, ChecksUnstarted = true }.Read(cancellation);
+
+    /// <summary>Returns the first response, if it arrives in time. For status displays that poll.</summary>
     /// <exception cref="BrokerException">There is no such group, or no response has arrived in time.</exception>
-    internal Task<ShareGroupOffsets> AvailableOffsets(string groupId, int timeoutMs, CancellationToken cancellation) =>
-        ReadOffsets(groupId, timeoutMs, acceptsErrors: true, cancellation);
-
-    private async Task<ShareGroupOffsets> ReadOffsets(
-        string groupId,
-        int timeoutMs,
-        bool acceptsErrors,
-        CancellationToken cancellation
-    )
-    {
-        var subject = $"Cannot read the start offsets of share group {groupId}";
-        var coordinator = new CoordinatorLocator(_calls.Cluster, groupId);
-        // The last attempt usually ends without a response, so the timeout's own message would name no partition.
-        PartitionErrors? lastErrors = null;
-        try
-        {
-            return await _calls
-                .Cluster.Retry("listShareGroupOffsets", timeoutMs, Attempt, cancellation)
-                .ConfigureAwait(false);
-        }
-        catch (BrokerException timedOut) when (timedOut.Code == ErrorCode.RequestTimedOut)
-        {
-            var message = lastErrors is null
-                ? $"{subject}: its group coordinator or a share coordinator may be unavailable. {timedOut.Message}"
-                : $"{subject} for {lastErrors} within {timeoutMs} ms.";
-            throw new BrokerException(timedOut.Code, message, timedOut);
-        }
-
-        async Task<ShareGroupOffsets> Attempt(CancellationToken token)
-        {
-            var offsets = await FetchOffsets(groupId, coordinator, token).ConfigureAwait(false);
-            lastErrors = offsets.Errors;
-            if (!acceptsErrors)
-                offsets.Errors.ThrowIfAny(subject);
-            return offsets;
-        }
-    }
-
-    private async Task<ShareGroupOffsets> FetchOffsets(
-        string groupId,
-        CoordinatorLocator coordinator,
-        CancellationToken cancellation
-    )
-    {
-        // A null topic list requests all partitions of the group.
-        var request = new DescribeShareGroupOffsetsRequest { Groups = [new() { GroupId = groupId, Topics = null }] };
-        var connection = await coordinator.Connect(cancellation).ConfigureAwait(false);
-        _calls.Options.Asking?.Invoke(ApiKey.DescribeShareGroupOffsets, connection.Address);
-        var response = await connection
-            .SendRequest(Apis.DescribeShareGroupOffsets, request, cancellation)
-            .ConfigureAwait(false);
-        var group = response.Groups.FirstOrDefault() ?? throw new BrokerException(ErrorCode.UnknownServerError);
-        coordinator.InvalidateOnError(group.ErrorCode);
-        BrokerException.ThrowIf(group.ErrorCode, group.ErrorMessage);
-        return ShareGroupOffsets.Of(group);
-    }
+    internal Task<ShareGroupOffsets> PollOffsets(string groupId, int timeoutMs, CancellationToken cancellation) =>
+        new ShareOffsetReader(_calls, groupId) { AcceptsErrors = true, TimeoutMs = timeoutMs }.Read(cancellation);
 
     private static List<AlterShareGroupOffsetsRequest.AlterShareGroupOffsetsRequestTopic> ToRequestTopics(
         IReadOnlyDictionary<TopicPartition, Offset> offsets

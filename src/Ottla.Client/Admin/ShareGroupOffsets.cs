@@ -3,9 +3,7 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Client.Admin;
 
-/// <summary>
-/// A share group's progress, as far as it could be read. Each partition is in one of the three parts.
-/// </summary>
+/// <summary>A share group's progress, as far as it could be read. Each partition is in exactly one part.</summary>
 /// <param name="Started">The partitions that have a start offset.</param>
 /// <param name="Unstarted">The partitions that were assigned to the group, but have no start offset yet.</param>
 /// <param name="Errors">The partitions whose state is unknown, usually because a share coordinator is offline.</param>
