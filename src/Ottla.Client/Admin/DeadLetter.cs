@@ -48,7 +48,8 @@ internal sealed class DeadLetter(ConsumedRecord letter, bool isFromHostedConsume
             isFromHostedConsumer ? HostedDeadLetters.PartitionHeader : DeadLetters.PartitionHeader
         );
         var offset = NumericHeader(isFromHostedConsumer ? HostedDeadLetters.OffsetHeader : DeadLetters.OffsetHeader);
-        if (topic is null || partition is null || offset is null)
+        const int topicLengthMax = 249;
+        if (topic is not { Length: > 0 and <= topicLengthMax } || partition is null || offset is null)
             return null;
         if (partition.Value < 0 || partition.Value > int.MaxValue || offset.Value < 0)
             return null;

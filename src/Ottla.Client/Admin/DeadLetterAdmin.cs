@@ -136,7 +136,7 @@ public sealed class DeadLetterAdmin
     }
 
     /// <summary>
-    /// Returns the partitions for which a share group has offsets. If there is no such share group and none is
+    /// Returns the partitions for which a share group has state. If there is no such share group and none is
     /// required, returns those of the consumer group with this ID.
     /// </summary>
     private async Task<List<TopicPartition>> GetConsumedPartitions(
@@ -149,8 +149,7 @@ public sealed class DeadLetterAdmin
         {
             // This throws if there is no such share group.
             await _admin.ShareGroups.Describe(groupId, cancellationToken).ConfigureAwait(false);
-            var shareOffsets = await _admin.ShareGroups.Offsets(groupId, cancellationToken).ConfigureAwait(false);
-            return [.. shareOffsets.Keys];
+            return await _admin.ShareGroups.Partitions(groupId, cancellationToken).ConfigureAwait(false);
         }
         catch (BrokerException notShareGroup)
             when (!mustBeShareGroup && notShareGroup.Code is (ErrorCode.GroupIdNotFound or ErrorCode.UnsupportedVersion)

@@ -21,7 +21,7 @@ namespace Ottla.Client.Admin;
 /// </list>
 /// It reads only up to the end offsets that it found when it started, so a record that fails again meanwhile is not
 /// sent back twice. Any writer of the dead-letter topic can forge a letter, so originals are read and written only in
-/// partitions that the group consumes.
+/// topics that the group consumes.
 /// <para>
 /// A record may fit into its topic only when compressed. Records are first sent uncompressed, and one that is too large
 /// for that is sent with zstd by a second producer. If it is still too large, it is skipped.
@@ -75,8 +75,10 @@ internal sealed class DeadLetterRedrive(
     private readonly List<string> _skipReasons = [];
 
     /// <summary>The partitions that the group consumes, with their end offsets at the start of the run.</summary>
-    private IReadOnlyDictionary<TopicPartition, FoundOffset> _consumedEndOffsets =
-        new Dictionary<TopicPartition, FoundOffset>();
+    private Dictionary<TopicPartition, FoundOffset> _consumedEndOffsets = [];
+
+    /// <summary>Kept because consecutive letters usually refer to the same topic.</summary>
+    private TopicDescription? _lastDescribedOrigin;
 
     /// <summary>
     /// The records of the last read from an original partition. They are kept because consecutive letters usually refer
@@ -134,7 +136,7 @@ internal sealed class DeadLetterRedrive(
         await _letterConsumer.DisposeAsync().ConfigureAwait(false);
     }
 
-    private async Task<IReadOnlyDictionary<TopicPartition, FoundOffset>> ListOffsetsOrThrow(
+    private async Task<Dictionary<TopicPartition, FoundOffset>> ListOffsetsOrThrow(
         IEnumerable<TopicPartition> partitions,
         long timestamp,
         CancellationToken cancellation
@@ -148,7 +150,7 @@ internal sealed class DeadLetterRedrive(
             .ConfigureAwait(false);
         foreach (var (partition, offset) in found)
             BrokerException.ThrowIf(offset.Error, $"{partition}: {offset.Error.UsualMessage()}");
-        return found;
+        return found.ToDictionary();
     }
 
     /// <summary>
@@ -179,7 +181,7 @@ internal sealed class DeadLetterRedrive(
                 var deadLetter = letter.Offset < end ? DeadLetter.Of(letter, group) : null;
                 if (deadLetter is null)
                     continue;
-                var record = await BuildRecordToResend(deadLetter, cancellation).ConfigureAwait(false);
+                var record = await BuildRecordOrStop(deadLetter, pendingSends).ConfigureAwait(false);
                 if (record is null)
                     continue;
                 _sentCount++;
@@ -187,15 +189,34 @@ internal sealed class DeadLetterRedrive(
                     await SendBack(letter, record, pendingSends, cancellation).ConfigureAwait(false);
             }
 
+            await Commit(next, pendingSends).ConfigureAwait(false);
+        }
+
+        // Progress up to a letter that stops the run is kept, so that the next run does not repeat the earlier ones.
+        async Task<ProducerRecord?> BuildRecordOrStop(DeadLetter letter, List<PendingSend> pendingSends)
+        {
+            try
+            {
+                return await BuildRecordToResend(letter, cancellation).ConfigureAwait(false);
+            }
+            catch (BrokerException)
+            {
+                await Commit(letter.Record.Offset, pendingSends).ConfigureAwait(false);
+                throw;
+            }
+        }
+
+        async Task Commit(Offset progress, List<PendingSend> pendingSends)
+        {
             if (options.IsDryRun)
-                continue;
+                return;
 
             // Commit only after the deliveries, so that an interrupted run may repeat records but loses none.
             await AwaitDeliveries(pendingSends, cancellation).ConfigureAwait(false);
             await admin
                 .Groups.AlterOffsets(
                     DeadLetterAdmin.ProgressGroupOf(group),
-                    new Dictionary<TopicPartition, Offset> { [partition] = next },
+                    new Dictionary<TopicPartition, Offset> { [partition] = progress },
                     cancellation
                 )
                 .ConfigureAwait(false);
@@ -293,10 +314,10 @@ internal sealed class DeadLetterRedrive(
             return Skip(letter.Record, "its headers do not name a record");
 
         var (originPartition, offset) = origin;
-        if (!_consumedEndOffsets.TryGetValue(originPartition, out var end))
+        if (await FindConsumedEnd(letter.Record, originPartition, cancellation).ConfigureAwait(false) is not { } end)
             return Skip(letter.Record, $"the group does not consume {originPartition}");
         // A complete letter has the original's key, value and headers, so the original is not needed.
-        var shouldReadOriginal = !letter.HasCompleteCopy && offset < end.Offset;
+        var shouldReadOriginal = !letter.HasCompleteCopy && offset < end;
         var found = shouldReadOriginal
             ? await ReadOriginal(originPartition, offset, cancellation).ConfigureAwait(false)
             : null;
@@ -305,6 +326,43 @@ internal sealed class DeadLetterRedrive(
                 letter.Record,
                 $"offset {offset} of {originPartition} was deleted or cannot be decoded, and the letter has no copy of it"
             );
+    }
+
+    /// <summary>Returns the end offset of a letter's partition, or null if the group does not consume it.</summary>
+    /// <exception cref="BrokerException">The user may not describe the topic, so that is unknown.</exception>
+    private async Task<Offset?> FindConsumedEnd(
+        ConsumedRecord letter,
+        TopicPartition origin,
+        CancellationToken cancellation
+    )
+    {
+        if (_consumedEndOffsets.TryGetValue(origin, out var known))
+            return known.Offset;
+
+        // A group's offsets omit the topics that the user may not describe. A request by name reveals those.
+        if (_lastDescribedOrigin?.Name != origin.Topic)
+        {
+            var topics = await admin.DescribeTopics([origin.Topic], cancellation: cancellation).ConfigureAwait(false);
+            _lastDescribedOrigin = topics[0];
+        }
+
+        var topic = _lastDescribedOrigin;
+        if (topic.Error is ErrorCode.UnknownTopicOrPartition or ErrorCode.InvalidTopicException)
+            return null;
+        BrokerException.ThrowIf(
+            topic.Error,
+            $"Cannot describe topic {topic.Name} ({topic.Error.ProtocolName()}), so the redrive stopped at offset "
+                + $"{letter.Offset} of {letter.Topic}-{letter.Partition}. To skip that letter, reset group "
+                + $"{DeadLetterAdmin.ProgressGroupOf(group)} to offset {letter.Offset + 1} in that partition."
+        );
+
+        // A consumer may have written a letter before its first commit in that partition.
+        var isConsumedTopic = _consumedEndOffsets.Keys.Any(partition => partition.Topic == origin.Topic);
+        if (!isConsumedTopic || !topic.Partitions.Any(partition => partition.Index == origin.Partition))
+            return null;
+        var ends = await ListOffsetsOrThrow([origin], LatestTimestamp, cancellation).ConfigureAwait(false);
+        _consumedEndOffsets[origin] = ends[origin];
+        return ends[origin].Offset;
     }
 
     /// <summary>Returns the record at an offset, or null if it was deleted or cannot be decoded.</summary>
