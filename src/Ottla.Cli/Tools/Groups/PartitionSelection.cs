@@ -1,4 +1,6 @@
 using Ottla.Cli.Options;
+using Ottla.Client;
+using Ottla.Client.Admin;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Cli.Tools.Groups;
@@ -10,8 +12,43 @@ internal sealed record PartitionSelection(string Topic, IReadOnlyList<int>? Part
     /// <exception cref="ToolException">The partition list is invalid.</exception>
     public static IReadOnlyList<PartitionSelection> Parse(IReadOnlyList<string> texts) => [.. texts.Select(Parse)];
 
+    /// <summary>Returns the partitions that `--topic` values select.</summary>
+    /// <exception cref="BrokerException">A topic cannot be described.</exception>
+    /// <exception cref="ToolException">A partition list is invalid, or a partition does not exist.</exception>
+    public static async Task<List<TopicPartition>> Resolve(
+        AdminClient admin,
+        IReadOnlyList<string> texts,
+        CancellationToken cancellation
+    )
+    {
+        var partitions = new List<TopicPartition>();
+        foreach (var selection in Parse(texts))
+        {
+            var described = await admin.DescribeTopics([selection.Topic], cancellation: cancellation);
+            if (described is not [var topic, ..])
+                throw new BrokerException(ErrorCode.UnknownTopicOrPartition);
+            BrokerException.ThrowIf(topic.Error);
+            if (selection.Partitions is { } chosen)
+                RequirePartitionsExist(chosen, topic);
+            var indexes = selection.Partitions ?? topic.Partitions.Select(p => p.Index);
+            partitions.AddRange(indexes.Select(p => new TopicPartition(topic.Name, p)));
+        }
+
+        return [.. partitions.Distinct()];
+    }
+
     public bool Contains(TopicPartition partition) =>
         partition.Topic == Topic && (Partitions?.Contains(partition.Partition) ?? true);
+
+    private static void RequirePartitionsExist(IReadOnlyList<int> indexes, TopicDescription topic)
+    {
+        var absent = indexes
+            .Where(index => index >= topic.Partitions.Count)
+            .Select(index => $"{topic.Name}-{index}")
+            .ToList();
+        if (absent.Count > 0)
+            throw new ToolException($"The partitions \"{string.Join(",", absent)}\" do not exist");
+    }
 
     private static PartitionSelection Parse(string text)
     {

@@ -1,6 +1,5 @@
 using Ottla.Cli.Options;
 using Ottla.Cli.Tools.ClusterAccess;
-using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Protocol.Primitives;
 
@@ -103,30 +102,7 @@ internal sealed class ResetOffsetCalculator(
     {
         if (topics is null)
             return [.. (await admin.Groups.Offsets(group, context.Cancelled)).Keys];
-        var partitions = new List<TopicPartition>();
-        foreach (var scope in PartitionSelection.Parse(topics))
-        {
-            var described = await admin.DescribeTopics([scope.Topic], cancellation: context.Cancelled);
-            if (described is not [var topic, ..])
-                throw new BrokerException(ErrorCode.UnknownTopicOrPartition);
-            BrokerException.ThrowIf(topic.Error);
-            if (scope.Partitions is { } chosen)
-                RequirePartitionsExist(chosen, topic);
-            var indexes = scope.Partitions ?? topic.Partitions.Select(p => p.Index);
-            partitions.AddRange(indexes.Select(p => new TopicPartition(topic.Name, p)));
-        }
-
-        return [.. partitions.Distinct()];
-    }
-
-    private static void RequirePartitionsExist(IReadOnlyList<int> indexes, TopicDescription topic)
-    {
-        var absent = indexes
-            .Where(index => index >= topic.Partitions.Count)
-            .Select(index => $"{topic.Name}-{index}")
-            .ToList();
-        if (absent.Count > 0)
-            throw new ToolException($"The partitions \"{string.Join(",", absent)}\" do not exist");
+        return await PartitionSelection.Resolve(admin, topics, context.Cancelled);
     }
 
     private Task<IReadOnlyDictionary<TopicPartition, Offset>> ListOffsets(

@@ -1,5 +1,6 @@
 using Ottla.Cli.Formatters;
 using Ottla.Cli.Options;
+using Ottla.Cli.Tools.Warnings;
 using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Protocol.Primitives;
@@ -53,6 +54,9 @@ internal sealed class ResetOffsetsAction(
             await Commit(resets);
 
         Print(resets, hasMultipleGroups);
+        // The partitions were taken from the committed offsets, which omit topics that the user may not describe.
+        if (topics is null && offsetsFile is null && resets.Count > 0)
+            await new FollowUpWarnings(admin, context).WarnOfHiddenTopics(static _ => true);
         return parsed.Has(options.Execute) ? [.. resets.Select(reset => reset.Group)] : [];
 
         Task<IReadOnlyDictionary<TopicPartition, Offset>> ComputeNewOffsets(string group) =>

@@ -9,7 +9,10 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Cli.Tools.Groups;
 
 /// <summary>`ottla share-groups`: lists, describes, deletes and resets share groups.</summary>
-/// <remarks>As in Apache Kafka's tool, cluster errors go to standard output and the exit status stays 0.</remarks>
+/// <remarks>
+/// As in Apache Kafka's tool, cluster errors go to standard output and the exit status stays 0. A reset that the
+/// cluster fails exits with 1, because it may have changed only some partitions.
+/// </remarks>
 internal sealed class ShareGroups : OptionTool
 {
     private const long LatestTimestamp = -1;
@@ -61,14 +64,18 @@ internal sealed class ShareGroups : OptionTool
         }
         catch (BrokerException failure)
         {
-            context.ReportFailure(
-                $"Executing share group command failed due to {Failures.FormatWithExceptionName(failure)}"
-            );
-            context.Error.WriteLine(Failures.FormatWithExceptionName(failure));
-            return Failures.LenientStatus(failure);
+            PrintFailure(failure, context);
+            return options.Has(_groupOptions.ResetOffsets) ? 1 : Failures.LenientStatus(failure);
         }
 
         return 0;
+    }
+
+    private static void PrintFailure(BrokerException failure, CliContext context)
+    {
+        var text = Failures.FormatWithExceptionName(failure);
+        context.ReportFailure($"Executing share group command failed due to {text}");
+        context.Error.WriteLine(text);
     }
 
     private Task<IReadOnlyList<string>> SelectedGroups(AdminClient admin, ParsedOptions options, CliContext context) =>
@@ -86,18 +93,24 @@ internal sealed class ShareGroups : OptionTool
             else if (options.Has(_groupOptions.State))
                 PrintState(group, isVerbose, context);
             else
-                PrintOffsets(id, await admin.ShareGroups.Offsets(id, context.Cancelled), isVerbose, context);
+                await DescribeOffsets(admin, id, isVerbose, context);
         }
     }
 
-    private static void PrintOffsets(
-        string group,
-        IReadOnlyDictionary<TopicPartition, ShareOffset> offsets,
-        bool isVerbose,
-        CliContext context
-    )
+    private static async Task DescribeOffsets(AdminClient admin, string group, bool isVerbose, CliContext context)
     {
-        if (offsets.Count == 0)
+        var offsets = await admin.ShareGroups.AvailableOffsets(group, context.Cancelled);
+        PrintOffsets(group, offsets, isVerbose, context);
+        if (offsets.Errors.IsEmpty)
+            return;
+
+        context.HasFailure = true;
+        context.Warn($"cannot read the start offsets of share group {group} for {offsets.Errors}");
+    }
+
+    private static void PrintOffsets(string group, ShareGroupOffsets offsets, bool isVerbose, CliContext context)
+    {
+        if (!offsets.Partitions.Any())
         {
             context.Out.WriteLine($"Share group '{group}' has no offset information.");
             return;
@@ -112,20 +125,17 @@ internal sealed class ShareGroups : OptionTool
             ("START-OFFSET", 13),
             ("LAG", 3),
         ]);
-        var sortedOffsets = offsets.OrderBy(o => o.Key.Topic, StringComparer.Ordinal).ThenBy(o => o.Key.Partition);
-        foreach (var (partition, shareOffset) in sortedOffsets)
+        var unknown = new ShareOffset(StartOffset: -1, LeaderEpoch: -1, Lag: -1);
+        foreach (
+            var partition in offsets.Partitions.OrderBy(p => p.Topic, StringComparer.Ordinal).ThenBy(p => p.Partition)
+        )
         {
+            var shareOffset = offsets.Started.GetValueOrDefault(partition, unknown);
+            var startOffset = shareOffset.StartOffset >= 0 ? $"{shareOffset.StartOffset}" : MissingValue;
             var leaderEpoch = shareOffset.LeaderEpoch >= 0 ? $"{shareOffset.LeaderEpoch}" : MissingValue;
             var lag = shareOffset.Lag >= 0 ? $"{shareOffset.Lag}" : MissingValue;
             string[] epochCell = isVerbose ? [leaderEpoch] : [];
-            table.Add([
-                group,
-                partition.Topic,
-                $"{partition.Partition}",
-                .. epochCell,
-                $"{shareOffset.StartOffset}",
-                lag,
-            ]);
+            table.Add([group, partition.Topic, $"{partition.Partition}", .. epochCell, startOffset, lag]);
         }
 
         table.Write(context);
@@ -273,13 +283,21 @@ internal sealed class ShareGroups : OptionTool
         }
 
         List<TopicPartition> partitions;
-        if (options.Has(_groupOptions.AllTopics))
+        try
         {
-            var currentOffsets = await admin.ShareGroups.Offsets(id, context.Cancelled);
-            partitions = [.. currentOffsets.Keys];
+            partitions = await SelectPartitionsToReset(admin, id, options, context);
         }
-        else
-            partitions = await ListPartitions(admin, options.All(_groupOptions.Topic), context);
+        catch (BrokerException unknown) when (unknown.Code == ErrorCode.UnknownTopicOrPartition)
+        {
+            // Apache Kafka's tool exits with 0 for a topic that does not exist.
+            PrintFailure(unknown, context);
+            return 0;
+        }
+
+        if (partitions.Count == 0 && options.Has(_groupOptions.Execute))
+            throw new ToolException(
+                $"Share group '{id}' has no topic that this user may describe, so nothing was reset. Use --topic."
+            );
 
         var offsets = await FindOffsetsAt(admin, partitions, ResetTimestamp(options), context);
         if (options.Has(_groupOptions.Execute))
@@ -290,6 +308,21 @@ internal sealed class ShareGroups : OptionTool
         context.Out.WriteLine();
         table.Write(context);
         return 0;
+    }
+
+    private async Task<List<TopicPartition>> SelectPartitionsToReset(
+        AdminClient admin,
+        string group,
+        ParsedOptions options,
+        CliContext context
+    )
+    {
+        if (!options.Has(_groupOptions.AllTopics))
+            return await PartitionSelection.Resolve(admin, options.All(_groupOptions.Topic), context.Cancelled);
+
+        var partitions = await admin.ShareGroups.Partitions(group, context.Cancelled);
+        await new FollowUpWarnings(admin, context).WarnOfHiddenTopics(static _ => true);
+        return partitions;
     }
 
     /// <summary>
@@ -319,21 +352,5 @@ internal sealed class ShareGroups : OptionTool
         // A time before 1970 is raised to 0, because ListOffsets gives negative timestamps special meanings.
         var time = JavaTime.ParseDateTime(options.Text(_groupOptions.ToDatetime)!);
         return Math.Max(0, time.ToUnixTimeMilliseconds());
-    }
-
-    private static async Task<List<TopicPartition>> ListPartitions(
-        AdminClient admin,
-        IReadOnlyList<string> topics,
-        CliContext context
-    )
-    {
-        var partitions = new List<TopicPartition>();
-        foreach (var topic in await admin.DescribeTopics([.. topics.Distinct()], cancellation: context.Cancelled))
-        {
-            BrokerException.ThrowIf(topic.Error);
-            partitions.AddRange(topic.Partitions.Select(p => new TopicPartition(topic.Name, p.Index)));
-        }
-
-        return partitions;
     }
 }

@@ -35,7 +35,8 @@ internal sealed class ShareGroupsOptions(OptionParser parser)
 
     public Option AllGroups { get; } = parser.Flag("all-groups", "All groups.");
 
-    public Option Topic { get; } = parser.Value("topic", "String: topic", "The topic. Can be repeated.");
+    public Option Topic { get; } =
+        parser.Value("topic", "String: topic", "The topic; with --reset-offsets also `topic:0,1`. Can be repeated.");
 
     public Option AllTopics { get; } =
         parser.Flag("all-topics", "With --reset-offsets: all topics that the group has consumed.");

@@ -192,8 +192,7 @@ internal sealed class StreamsApplicationReset : OptionTool, IResetOptions
         CliContext context
     )
     {
-        var described = await admin.DescribeTopics(intermediates, cancellation: context.Cancelled);
-        var partitions = described.SelectMany(t => t.Partitions.Select(p => new TopicPartition(t.Name, p.Index)));
+        var partitions = await PartitionSelection.Resolve(admin, intermediates, context.Cancelled);
         var endOffsets = await LogOffsets.At(admin, partitions, LatestTimestamp, context.Cancelled);
         await PrintAndCommitOffsets(admin, applicationId, "intermediate", endOffsets, options, context);
     }
