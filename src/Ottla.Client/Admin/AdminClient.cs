@@ -71,6 +71,7 @@ public sealed class AdminClient(ClientOptions options, NetworkPlatform platform)
     private Cluster Cluster => _calls.Cluster;
 
     /// <summary>Returns the cluster's ID, brokers and controller.</summary>
+    /// <remarks>Brokers that are offline or fenced are left out; <see cref="NodeAdmin.Describe"/> lists them.</remarks>
     public Task<ClusterMetadata> DescribeCluster(CancellationToken cancellation = default) =>
         Cluster.Retry(
             "describeCluster",
@@ -80,6 +81,7 @@ public sealed class AdminClient(ClientOptions options, NetworkPlatform platform)
         );
 
     /// <summary>Returns the brokers and all topics with their partitions, in one request.</summary>
+    /// <remarks>As in Apache Kafka, the broker leaves out topics that the user may not describe.</remarks>
     public Task<ClusterMetadata> DescribeAll(CancellationToken cancellation = default) =>
         Cluster.Retry(
             "describeAll",
@@ -89,6 +91,7 @@ public sealed class AdminClient(ClientOptions options, NetworkPlatform platform)
         );
 
     /// <summary>Lists the topics, without their partitions.</summary>
+    /// <remarks>As in Apache Kafka, the broker leaves out topics that the user may not describe.</remarks>
     public async Task<IReadOnlyList<TopicListing>> ListTopics(
         bool includeInternal,
         CancellationToken cancellation = default

@@ -115,6 +115,8 @@ public sealed class GroupAdmin
     }
 
     /// <summary>Returns all committed offsets of a group.</summary>
+    /// <remarks>As in Apache Kafka, the broker leaves out topics that the user may not describe.</remarks>
+    /// <exception cref="BrokerException">The offset of a partition cannot be read. The message names it.</exception>
     public async Task<IReadOnlyDictionary<TopicPartition, CommittedOffset>> Offsets(
         string groupId,
         CancellationToken cancellation = default
@@ -146,6 +148,7 @@ public sealed class GroupAdmin
             var error = results.Count > 0 ? results[0].ErrorCode : ErrorCode.UnknownServerError;
             coordinator.InvalidateOnError(error);
             BrokerException.ThrowIf(error);
+            OffsetFetchMessages.ErrorsOf(results[0]).ThrowIfAny($"Cannot read the offsets of group {groupId}");
             return results[0];
         }
     }

@@ -69,7 +69,7 @@ public sealed class NodeAdmin
             var cluster = await Describe(includeFenced: true, cancellation).ConfigureAwait(false);
             return [.. cluster.Nodes.Where(node => node.IsFenced).Select(node => node.Id)];
         }
-        catch (BrokerException)
+        catch (BrokerException unsupported) when (unsupported.Code == ErrorCode.UnsupportedVersion)
         {
             return [];
         }

@@ -1,6 +1,7 @@
 using Ottla.Client.Connections;
 using Ottla.Network.Connections;
 using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
 
 namespace Ottla.Client.Admin;
 
@@ -30,6 +31,22 @@ internal static class OffsetFetchMessages
             request.Groups.Add(new() { GroupId = group, Topics = null });
         var response = await coordinator.SendRequest(Apis.OffsetFetch, request, cancellation).ConfigureAwait(false);
         return response.Groups;
+    }
+
+    /// <summary>The partitions whose offset is unknown. Those of deleted topics have none, and do not count.</summary>
+    public static PartitionErrors ErrorsOf(OffsetFetchResponse.OffsetFetchResponseGroup group)
+    {
+        var errors = new PartitionErrors();
+        foreach (var topic in group.Topics)
+        {
+            foreach (var partition in topic.Partitions)
+            {
+                if (partition.ErrorCode is not (ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId))
+                    errors.Add(new TopicPartition(topic.Name, partition.PartitionIndex), partition.ErrorCode);
+            }
+        }
+
+        return errors;
     }
 
     private static async Task<OffsetFetchResponse.OffsetFetchResponseGroup> FetchOne(

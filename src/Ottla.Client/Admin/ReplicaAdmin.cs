@@ -154,6 +154,7 @@ public sealed class ReplicaAdmin
     }
 
     /// <summary>The log directories of some brokers, with the replicas in them.</summary>
+    /// <remarks>An offline directory has an error and lists no replicas. The call fails if a broker does.</remarks>
     /// <param name="of">The partitions to include, or null for all.</param>
     public async Task<IReadOnlyDictionary<int, IReadOnlyList<LogDirDescription>>> DescribeLogDirs(
         IReadOnlyCollection<int> brokers,

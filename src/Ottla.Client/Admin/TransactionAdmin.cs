@@ -3,6 +3,7 @@ using Ottla.Client.Connections;
 using Ottla.Client.Consuming.Groups;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Text;
 
 namespace Ottla.Client.Admin;
 
@@ -48,6 +49,10 @@ public sealed class TransactionAdmin
     internal TransactionAdmin(AdminCalls calls) => _calls = calls;
 
     /// <summary>Lists the transactional IDs of all coordinators.</summary>
+    /// <remarks>
+    /// As in Apache Kafka, the list silently lacks the IDs of a coordinator that is offline or moving, and those that
+    /// the user may not describe.
+    /// </remarks>
     /// <param name="pattern">A regular expression for the IDs, or null for all.</param>
     /// <param name="longerThanMs">Lists only transactions that have run for longer, or all with -1.</param>
     /// <param name="producerIds">The producers to include, or empty for all.</param>
@@ -190,14 +195,8 @@ public sealed class TransactionAdmin
         CancellationToken cancellation = default
     )
     {
-        var response = await DescribeProducersAt(broker, partitions, cancellation).ConfigureAwait(false);
-        var producers =
-            from topic in response.Topics
-            from result in topic.Partitions
-            where result.ErrorCode == ErrorCode.None
-            from producer in result.ActiveProducers
-            select (new TopicPartition(topic.Name, result.PartitionIndex), ToProducerDescription(producer));
-        return [.. producers];
+        var (producers, _) = await AvailableProducers(broker, partitions, cancellation).ConfigureAwait(false);
+        return producers;
     }
 
     /// <summary>Aborts a producer's open transaction in one partition, without involving its coordinator.</summary>
@@ -273,6 +272,57 @@ public sealed class TransactionAdmin
             )
             .ConfigureAwait(false);
         BrokerException.ThrowIf(response.ErrorCode);
+    }
+
+    /// <summary>Like <see cref="List"/>, but also reports the coordinators that are missing.</summary>
+    /// <param name="before">Recent metadata of all topics.</param>
+    internal async Task<TransactionList> ListAvailable(
+        ClusterMetadata before,
+        string? pattern = null,
+        long longerThanMs = -1,
+        IReadOnlyCollection<long>? producerIds = null,
+        IReadOnlyCollection<string>? states = null,
+        CancellationToken cancellation = default
+    )
+    {
+        var listings = await List(pattern, longerThanMs, producerIds, states, cancellation).ConfigureAwait(false);
+        // The topic does not exist or is hidden. A request for a hidden topic would be audited as a denial.
+        if (before.Topic(TransactionList.StateTopic) is not { } stateTopic)
+            return new TransactionList(listings, Gap: null);
+
+        var interrupted = await _calls
+            .Cluster.Retry(
+                "listTransactions",
+                _calls.Options.ApiTimeoutMs,
+                token => CoordinatorCheck.FindInterrupted(_calls.Cluster, stateTopic, token),
+                cancellation
+            )
+            .ConfigureAwait(false);
+        var gap = $"the coordinator of {NameList.Of(interrupted)} is offline or has just moved";
+        return new TransactionList(listings, interrupted.Count == 0 ? null : gap);
+    }
+
+    /// <summary>Returns the active producers of several partitions of one leader, and the partitions' errors.</summary>
+    internal async Task<(
+        List<(TopicPartition Partition, ProducerDescription Producer)> Producers,
+        PartitionErrors Errors
+    )> AvailableProducers(int broker, IEnumerable<TopicPartition> partitions, CancellationToken cancellation)
+    {
+        var response = await DescribeProducersAt(broker, partitions, cancellation).ConfigureAwait(false);
+        List<(TopicPartition, ProducerDescription)> producers = [];
+        var errors = new PartitionErrors();
+        foreach (var topic in response.Topics)
+        {
+            foreach (var result in topic.Partitions)
+            {
+                var partition = new TopicPartition(topic.Name, result.PartitionIndex);
+                errors.Add(partition, result.ErrorCode);
+                if (result.ErrorCode == ErrorCode.None)
+                    producers.AddRange(result.ActiveProducers.Select(p => (partition, ToProducerDescription(p))));
+            }
+        }
+
+        return (producers, errors);
     }
 
     /// <summary>Sends DescribeProducers to one broker, and leaves the partitions' errors to the caller.</summary>
