@@ -22,6 +22,9 @@ internal sealed class GroupReader(ReadScope scope, int broker, RecentDenials den
 {
     private const int GroupsPerRequest = 250;
 
+    /// <summary>Leaves time for the other reads if the broker waits for a share coordinator.</summary>
+    private const int ShareOffsetsTimeoutMs = 3_000;
+
     public Task Read() =>
         scope.RunRequiredRead($"the groups of broker {broker}", RequiredPermission.DescribeGroups, ReadAll);
 
@@ -229,9 +232,22 @@ internal sealed class GroupReader(ReadScope scope, int broker, RecentDenials den
 
     private async Task ReadShareLag(GroupSnapshot group, OffsetSample sample)
     {
+        var checkName = $"the lag of share group {group.Id}";
         try
         {
-            var offsets = await scope.Admin.ShareGroups.Offsets(group.Id, scope.Deadline);
+            var (offsets, _, errors) = await scope.Admin.ShareGroups.PollOffsets(
+                group.Id,
+                ShareOffsetsTimeoutMs,
+                scope.Deadline
+            );
+
+            // The rules compare sums over all partitions, so a partial sample would look like progress or a stall.
+            if (!errors.IsEmpty)
+            {
+                scope.SkipCheck(checkName, $"the coordinator cannot read {errors}");
+                return;
+            }
+
             sample.ShareGroups[group.Id] = offsets;
 
             // An unknown lag is -1, which must not reduce the sum.
@@ -241,6 +257,10 @@ internal sealed class GroupReader(ReadScope scope, int broker, RecentDenials den
         catch (BrokerException denied) when (denied.Code.IsDenial())
         {
             deniedGroups.Record(group.Id, isDenied: true);
+        }
+        catch (BrokerException timedOut) when (timedOut.Code == ErrorCode.RequestTimedOut)
+        {
+            scope.SkipCheck(checkName, "its start offsets did not arrive in time; a share coordinator may be offline");
         }
     }
 

@@ -64,12 +64,20 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
         {
             var blockers = await FindBlockingProducers(Cluster.Offsets);
             var producerIds = blockers.Select(entry => entry.Producer.Id).Distinct().Take(TransactionsMax).ToHashSet();
-            var transactions = await DescribeTransactions(producerIds);
+            var (listings, gap) =
+                producerIds.Count == 0
+                    ? TransactionList.Empty
+                    : await scope.Admin.Transactions.ListAvailable(
+                        Cluster.Metadata,
+                        producerIds: producerIds,
+                        cancellation: scope.Deadline
+                    );
+            var transactions = await DescribeTransactions(listings);
             foreach (var (partition, producer) in blockers.Where(entry => producerIds.Contains(entry.Producer.Id)))
             {
                 var transaction = transactions[producer.Id]
                     .FirstOrDefault(found => found.Partitions.Contains(partition));
-                Cluster.OpenTransactions.Enqueue(new OpenTransaction(partition, producer, transaction));
+                Cluster.OpenTransactions.Enqueue(new OpenTransaction(partition, producer, transaction, gap));
             }
         });
 
@@ -119,18 +127,22 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
             .GroupBy(partition => Cluster.LeaderOf(partition)!.Id);
         var responses = await Task.WhenAll(
             byLeader.Select(partitions =>
-                scope.Admin.Transactions.Producers(partitions.Key, partitions, scope.Deadline)
+                scope.Admin.Transactions.AvailableProducers(partitions.Key, partitions, scope.Deadline)
             )
         );
 
-        foreach (var producer in responses.SelectMany(producers => producers).Select(entry => entry.Producer))
+        foreach (var (_, errors) in responses.Where(response => !response.Errors.IsEmpty))
+            scope.SkipCheck("some open transactions", $"the leader cannot describe the producers of {errors}");
+
+        var producers = responses.SelectMany(response => response.Producers).ToList();
+        foreach (var producer in producers.Select(entry => entry.Producer))
         {
             if (producer.TransactionStart >= 0)
                 sample.ProducerSequences[producer.Id] =
                     sample.ProducerSequences.GetValueOrDefault(producer.Id) + producer.LastSequence;
         }
 
-        var blockers = responses.SelectMany(producers => producers).Where(HoldsBackLastStableOffset);
+        var blockers = producers.Where(HoldsBackLastStableOffset);
         return [.. blockers.OrderBy(entry => entry.Producer.LastTimestampMs)];
     }
 
@@ -142,11 +154,11 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
         entry.Producer.TransactionStart >= 0
         && entry.Producer.TransactionStart <= Cluster.Offsets.RangeOf(entry.Partition)?.LastStable;
 
-    private async Task<ILookup<long, TransactionDescription>> DescribeTransactions(HashSet<long> producerIds)
+    private async Task<ILookup<long, TransactionDescription>> DescribeTransactions(
+        IReadOnlyList<TransactionListing> listed
+    )
     {
         var admin = scope.Admin.Transactions;
-        var listed =
-            producerIds.Count == 0 ? [] : await admin.List(producerIds: producerIds, cancellation: scope.Deadline);
         var described = await Task.WhenAll(listed.Select(listing => admin.Describe(listing.Id, scope.Deadline)));
         return described.ToLookup(transaction => transaction.ProducerId);
     }

@@ -121,7 +121,13 @@ internal sealed class TopicReader(ReadScope scope)
                 continue;
             var resources = allowed.Select(name => new ConfigResource(ConfigResourceType.Topic, name)).ToList();
             foreach (var described in await scope.Admin.DescribeConfigs(resources, _configNames, scope.Deadline))
-                Cluster.TopicConfigs[described.Resource.Name] = new ConfigValues(described.Entries);
+            {
+                var (name, error) = (described.Resource.Name, described.Error);
+                if (error == ErrorCode.None)
+                    Cluster.TopicConfigs[name] = new ConfigValues(described.Entries);
+                else if (error != ErrorCode.UnknownTopicOrPartition)
+                    scope.SkipCheck($"the configs of topic {name}", $"the broker returned {error.ProtocolName()}");
+            }
         }
     }
 

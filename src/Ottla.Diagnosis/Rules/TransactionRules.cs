@@ -93,6 +93,15 @@ internal sealed class TransactionRules(ClusterSnapshot cluster)
                 waiting.Count > 0 ? $"That holds up {Named("group", waiting)}." : null
             ),
         };
+        if (first is { AtCoordinator: null, CoordinatorGap: { } gap })
+        {
+            return finding with
+            {
+                Cause = $"Its state is unknown, because {gap}.",
+                Remedy = "Bring that coordinator back, so that it can complete the transaction.",
+            };
+        }
+
         if (first.AtCoordinator is not { } transaction)
         {
             return finding with

@@ -44,10 +44,12 @@ internal sealed record QuorumSnapshot(QuorumDescription Description, long ClockS
 
 /// <summary>The transaction that holds back a partition's last stable offset.</summary>
 /// <param name="AtCoordinator">Null if no coordinator lists it for this user.</param>
+/// <param name="CoordinatorGap">Which coordinators could not be asked, or null.</param>
 internal sealed record OpenTransaction(
     TopicPartition Partition,
     ProducerDescription Producer,
-    TransactionDescription? AtCoordinator
+    TransactionDescription? AtCoordinator,
+    string? CoordinatorGap = null
 );
 
 /// <summary>Facts about the largest partition of a topic, which show whether retention and compaction work.</summary>
