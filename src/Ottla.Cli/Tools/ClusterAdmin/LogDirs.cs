@@ -8,6 +8,7 @@ using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
+using Ottla.Runtime.Text;
 
 namespace Ottla.Cli.Tools.ClusterAdmin;
 
@@ -49,6 +50,8 @@ internal sealed class LogDirs : OptionTool
         {
             var cluster = await admin.Nodes.Describe(cancellation: context.Cancelled);
             var brokers = SelectBrokers(options, liveBrokers: [.. cluster.Nodes.Select(node => node.Id)]);
+            if (!options.Has(_brokers) && await admin.Nodes.ListFenced(context.Cancelled) is { Count: > 0 } offline)
+                context.Warn($"brokers that are offline were left out: {NameList.Of(offline)}");
             var topics = options.Text(_topics)?.Split(',', StringSplitOptions.RemoveEmptyEntries).ToHashSet();
             bool IsSelected(TopicPartition p) => topics is null || topics.Count == 0 || topics.Contains(p.Topic);
             if (context.Format != OutputFormat.Kafka)

@@ -5,6 +5,7 @@ using Ottla.Cli.Tools.Warnings;
 using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Text;
 
 namespace Ottla.Cli.Tools.ClusterAdmin;
 
@@ -195,11 +196,14 @@ internal sealed class Transactions : CommandTool
         {
             // -1 disables the duration filter.
             var minDurationMs = command.Has(_duration) ? command.Long(_duration) : -1;
-            var transactions = await admin.Transactions.List(
+            var (transactions, gap) = await admin.Transactions.ListAvailable(
+                await admin.DescribeAll(context.Cancelled),
                 command.Text(_pattern),
                 minDurationMs,
                 cancellation: context.Cancelled
             );
+            if (gap is not null)
+                context.Warn($"the list may be incomplete, because {gap}");
             foreach (var transaction in transactions)
                 table.Add(transaction.Id, $"{transaction.Coordinator}", $"{transaction.ProducerId}", transaction.State);
         }
@@ -331,13 +335,24 @@ internal sealed class Transactions : CommandTool
         var oldOpenTransactions = await FindOldOpenTransactions(admin, command, now, context);
 
         // Ask the coordinators which partitions belong to the current transactions of these producers.
-        var knownToCoordinators =
+        var (knownToCoordinators, gap) =
             oldOpenTransactions.Count == 0
-                ? []
-                : await admin.Transactions.List(
+                ? TransactionList.Empty
+                : await admin.Transactions.ListAvailable(
+                    await admin.DescribeAll(context.Cancelled),
                     producerIds: [.. oldOpenTransactions.Select(o => o.Producer.Id).Distinct()],
                     cancellation: context.Cancelled
                 );
+        var unknownProducers = oldOpenTransactions
+            .Select(open => open.Producer.Id)
+            .Except(knownToCoordinators.Select(listed => listed.ProducerId))
+            .ToList();
+        if (unknownProducers.Count > 0 && gap is not null)
+            throw new ToolException(
+                $"Cannot tell whether the transactions of producer {NameList.Of(unknownProducers)} hang, "
+                    + $"because {gap}. Retry later. If the coordinator is lost for good, use describe-producers."
+            );
+
         var ongoing = new HashSet<(long ProducerId, TopicPartition Partition)>();
         foreach (var listed in knownToCoordinators)
         {
@@ -353,11 +368,7 @@ internal sealed class Transactions : CommandTool
         // list.
         if (!command.Has(_topic))
             await new FollowUpWarnings(admin, context).WarnOfHiddenTopics(_ => true);
-        var hasUnknownProducer = oldOpenTransactions
-            .Select(o => o.Producer.Id)
-            .Except(knownToCoordinators.Select(listed => listed.ProducerId))
-            .Any();
-        if (hasUnknownProducer)
+        if (unknownProducers.Count > 0)
             context.Warn(
                 "a running transaction also appears to hang if this user may not describe its transactional id"
             );

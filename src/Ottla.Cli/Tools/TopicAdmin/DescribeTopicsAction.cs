@@ -127,7 +127,8 @@ internal sealed class DescribeTopicsAction(
 
         foreach (var group in groups)
             context.Out.WriteLine(
-                $"\tTopic: {topic}\tGroup: {group.Group}\tState: {group.State}\tPartitions: {group.Partitions}\tLag: {group.Lag}"
+                $"\tTopic: {topic}\tGroup: {group.Group}\tState: {group.State}\tPartitions: {group.Partitions}"
+                    + $"\tLag: {(group.Lag is { } lag ? $"{lag}" : "-")}"
             );
     }
 

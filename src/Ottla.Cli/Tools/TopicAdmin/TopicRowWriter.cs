@@ -89,7 +89,10 @@ internal sealed class TopicRowWriter(CliContext context)
                 json.WriteStartObject();
                 json.WriteString("group", group.Group);
                 json.WriteString("state", group.State);
-                json.WriteNumber("lag", group.Lag);
+                if (group.Lag is { } lag)
+                    json.WriteNumber("lag", lag);
+                else
+                    json.WriteNull("lag");
                 json.WriteEndObject();
             }
 

@@ -6,8 +6,8 @@ namespace Ottla.Cli.Tools.Warnings;
 
 /// <summary>A group that reads a topic.</summary>
 /// <param name="Partitions">The number of partitions for which the group has a committed offset.</param>
-/// <param name="Lag">The total lag in those partitions.</param>
-internal sealed record ConsumingGroup(string Group, string State, int Partitions, long Lag);
+/// <param name="Lag">The total lag in those partitions; null if an end offset is unknown.</param>
+internal sealed record ConsumingGroup(string Group, string State, int Partitions, long? Lag);
 
 /// <summary>Finds the groups that consume each topic, from their committed offsets.</summary>
 internal static class ConsumingGroupFinder
@@ -26,9 +26,8 @@ internal static class ConsumingGroupFinder
         CancellationToken cancellation
     )
     {
-        // A partition without a leader has no end offset from which to compute the lag.
         var partitions = topics
-            .SelectMany(t => t.Partitions.Where(p => p.Leader >= 0).Select(p => new TopicPartition(t.Name, p.Index)))
+            .SelectMany(t => t.Partitions.Select(p => new TopicPartition(t.Name, p.Index)))
             .ToHashSet();
         var endOffsets = await admin.ListAvailableOffsets(
             partitions.ToDictionary(p => p, _ => LatestTimestamp),
@@ -54,7 +53,8 @@ internal static class ConsumingGroupFinder
                     .GroupBy(entry => entry.Key.Topic);
                 foreach (var topic in offsetsByTopic)
                 {
-                    var lag = topic.Sum(entry => LagOf(partition: entry.Key, committedOffset: entry.Value));
+                    var isLagKnown = topic.All(entry => endOffsets[entry.Key].Error == ErrorCode.None);
+                    long? lag = isLagKnown ? topic.Sum(entry => LagOf(entry.Key, entry.Value)) : null;
                     readers.Add((topic.Key, new ConsumingGroup(group.Id, group.State, topic.Count(), lag)));
                 }
             }

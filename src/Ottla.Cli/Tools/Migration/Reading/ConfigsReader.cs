@@ -74,6 +74,11 @@ internal sealed class ConfigsReader(ClusterScope scope)
         {
             var described = await scope.Admin.DescribeConfigs(chunk, scope.Deadline);
             denied.AddRange(described.Where(result => result.Error.IsDenial()).Select(result => result.Resource.Name));
+            foreach (var failed in described.Where(HasFailed))
+                scope.Facts.Skip(
+                    $"the configs of {noun} {failed.Resource.Name}",
+                    $"the broker returned {failed.Error.ProtocolName()}"
+                );
             lock (_stored)
             {
                 foreach (var result in described)
@@ -83,6 +88,9 @@ internal sealed class ConfigsReader(ClusterScope scope)
 
         if (denied.Count > 0)
             scope.Facts.Skip($"the configs of {Phrases.Named(noun, denied)}", SkipReasons.Lacks("DescribeConfigs"));
+
+        static bool HasFailed(ConfigDescription result) =>
+            result.Error is not (ErrorCode.None or ErrorCode.UnknownTopicOrPartition) && !result.Error.IsDenial();
     }
 
     private void AddStored(

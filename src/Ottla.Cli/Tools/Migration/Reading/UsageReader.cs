@@ -90,7 +90,9 @@ internal sealed class UsageReader(ClusterScope scope)
 
     private async Task CountTransactionalIds()
     {
-        var listings = await Admin.Transactions.List(cancellation: scope.Deadline);
+        var (listings, gap) = await Admin.Transactions.ListAvailable(scope.Metadata, cancellation: scope.Deadline);
+        if (gap is not null)
+            scope.Facts.Skip("some transactional IDs", gap);
         scope.RecordUse(StateKind.TransactionalIds, new StateUse(0));
         foreach (var (broker, count) in listings.CountBy(listing => listing.Coordinator))
         {
