@@ -1,6 +1,7 @@
 using Ottla.Client.Consuming;
 using Ottla.Console.Http;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Text;
 
 namespace Ottla.Console.Records;
 
@@ -45,6 +46,9 @@ internal sealed class RecordSearch(
 
     /// <summary>After this long without progress, the report names the unfinished partitions.</summary>
     private static readonly TimeSpan _stallThreshold = TimeSpan.FromSeconds(3);
+
+    /// <summary>After this long without progress, an export fails. It allows for the failover of a leader.</summary>
+    private static readonly TimeSpan _exportStallTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>The number of offsets to scan, for the progress reports. Null while following new records.</summary>
     private long? _totalOffsets = range.Partitions.Values.Sum(partitionRange =>
@@ -303,8 +307,13 @@ internal sealed class RecordSearch(
 
             if (time.GetElapsedTime(_lastReportAt) < _progressInterval)
                 continue;
-            var isStalled = !isLive && time.GetElapsedTime(lastProgressAt) > _stallThreshold;
-            await ReportProgress(stalled: isStalled ? remaining.Keys : []).ConfigureAwait(false);
+            var stalledFor = isLive ? TimeSpan.Zero : time.GetElapsedTime(lastProgressAt);
+            if (!writer.IsForDisplay && remaining.Count > 0 && stalledFor > _exportStallTimeout)
+                throw SearchResultWriter.IncompleteExport(
+                    $"No Fetch response for {NameList.Of(remaining.Keys)}.",
+                    "search and export one partition at a time"
+                );
+            await ReportProgress(stalled: stalledFor > _stallThreshold ? remaining.Keys : []).ConfigureAwait(false);
         }
     }
 
@@ -343,7 +352,13 @@ internal sealed class RecordSearch(
     private async ValueTask<DecodedRecord?> DecodeIfMatching(ConsumedRecord record, CancellationToken cancellation)
     {
         var decoded = await decoder.Decode(record, cancellation).ConfigureAwait(false);
-        return filter.Matches(decoded.ForDisplay) ? decoded : null;
+        if (filter.Matches(decoded.ForDisplay))
+            return decoded;
+
+        // The record might have matched if it had been decoded.
+        if (!writer.IsForDisplay && decoder.RegistryProblem is { } problem)
+            throw SearchResultWriter.IncompleteExport(problem, "export without a filter");
+        return null;
     }
 
     private Task ReportProgress(bool isDone = false, IReadOnlyCollection<TopicPartition>? stalled = null)

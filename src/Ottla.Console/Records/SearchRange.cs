@@ -23,7 +23,9 @@ internal sealed record SearchRange(
     /// <summary>The most results of a search, and the most records that a resumed live search catches up on.</summary>
     public const int ResultsMax = 10_000;
 
-    /// <summary>The timeout for one leader. It allows for the index lookups of a search by time.</summary>
+    /// <summary>
+    /// The timeout for one leader, except in an export. It allows for the index lookups of a search by time.
+    /// </summary>
     private static readonly TimeSpan _listOffsetsTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>
@@ -74,6 +76,7 @@ internal sealed record SearchRange(
     /// <param name="request">The search request.</param>
     /// <param name="isolation">Decides whether the range ends at the first open transaction.</param>
     /// <param name="cancellation">Cancels the lookup.</param>
+    /// <exception cref="RefusedException">The request is invalid, or exports an unavailable partition.</exception>
     public static async Task<SearchRange> Resolve(
         ConsoleCluster cluster,
         HttpRequest request,
@@ -93,6 +96,7 @@ internal sealed record SearchRange(
         var partitionsByLeader = selected
             .Where(partition => partition.Leader >= 0)
             .ToLookup(partition => partition.Leader, partition => new TopicPartition(topic, partition.Index));
+        var isExport = SearchResultWriter.IsExport(request);
         var resumesLiveSearch = from == "end" && offsetOrTimestamp > 0;
         var isByTime = from == "time" || resumesLiveSearch;
         var startsTask = ListOffsets(ListOffsetsTimestamp.Earliest);
@@ -117,10 +121,15 @@ internal sealed record SearchRange(
         }
 
         var unavailable = selected.Where(partition => !ranges.ContainsKey(new TopicPartition(topic, partition.Index)));
-        return new SearchRange(ranges, DescribeUnavailable(unavailable));
+        var unavailableReason = DescribeUnavailable(unavailable);
+        if (isExport && unavailableReason is not null)
+            throw SearchResultWriter.IncompleteExport(unavailableReason, "search and export one partition at a time");
+        return new SearchRange(ranges, unavailableReason);
 
         Task<Dictionary<TopicPartition, Offset>> ListOffsets(long timestamp) =>
-            ListOffsetsByLeader(cluster, partitionsByLeader, timestamp, isolation, cancellation);
+            isExport
+                ? ListOffsetsWithRetries(cluster, partitionsByLeader, timestamp, isolation, cancellation)
+                : ListOffsetsByLeader(cluster, partitionsByLeader, timestamp, isolation, cancellation);
 
         long RequestedStart(long logStart, long logEnd, long? offsetAtTime)
         {
@@ -207,6 +216,24 @@ internal sealed record SearchRange(
                 return new Dictionary<TopicPartition, Offset>();
             }
         }
+    }
+
+    /// <summary>Waits for a paused or changing leader until the API timeout, and then omits its partitions.</summary>
+    private static async Task<Dictionary<TopicPartition, Offset>> ListOffsetsWithRetries(
+        ConsoleCluster cluster,
+        ILookup<int, TopicPartition> partitionsByLeader,
+        long timestamp,
+        IsolationLevel isolation,
+        CancellationToken cancellation
+    )
+    {
+        var timestamps = partitionsByLeader
+            .SelectMany(partitions => partitions)
+            .ToDictionary(partition => partition, _ => timestamp);
+        var found = await cluster.Admin.ListOffsets(timestamps, isolation, cancellation).ConfigureAwait(false);
+        return found
+            .Where(entry => entry.Value.Error == ErrorCode.None)
+            .ToDictionary(entry => entry.Key, entry => entry.Value.Offset);
     }
 
     private static string? DescribeUnavailable(IEnumerable<PartitionDescription> missing)

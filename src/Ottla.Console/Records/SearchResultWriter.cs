@@ -20,6 +20,15 @@ internal sealed class SearchResultWriter
     /// <summary>Whether the output goes to the page, which also accepts progress and error lines.</summary>
     public bool IsForDisplay => _file is null;
 
+    public static bool IsExport(HttpRequest request) => request.Query["as"].ToString().Length > 0;
+
+    /// <summary>Ends an export that would lack records, because a file has no place for a warning.</summary>
+    public static RefusedException IncompleteExport(string problem, string alternative) =>
+        new(
+            $"{problem} The export would be incomplete. Retry, or {alternative}.",
+            StatusCodes.Status503ServiceUnavailable
+        );
+
     /// <summary>Creates a writer for an export with `as=json` or `as=csv`, or else for the page.</summary>
     public static SearchResultWriter For(HttpContext context, string topic)
     {
