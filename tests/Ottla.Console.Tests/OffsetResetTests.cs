@@ -22,4 +22,21 @@ public sealed class OffsetResetTests(SharedNode node) : IClassFixture<SharedNode
         );
         Assert.Equal([1], rows.Select(row => row.Partition));
     }
+
+    [Theory]
+    [InlineData("named", "named")]
+    [InlineData("unnamed", null)]
+    public async Task A_reset_of_a_topic_covers_its_partitions_without_an_offset(string name, string? topic)
+    {
+        var cluster = new ConsoleCluster(new(() => node.Options().BootstrapServers, node.Platform));
+        using var admin = cluster.Admin;
+        await admin.CreateTopics([new NewTopic(name) { Partitions = 3 }]);
+        await admin.Groups.AlterOffsets(name, new Dictionary<TopicPartition, Offset> { [new(name, 1)] = Offset.Zero });
+
+        await new GroupOffsetResetter(cluster).Apply(
+            new(name, topic, "earliest", Value: null, Partition: null),
+            default
+        );
+        Assert.Equal(3, (await admin.Groups.Offsets(name)).Count);
+    }
 }

@@ -25,7 +25,14 @@ internal sealed record GroupSnapshot(
     MemberRow[] Members,
     IReadOnlyDictionary<TopicPartition, GroupPosition> Positions,
     IReadOnlyDictionary<TopicPartition, string> MemberByPartition
-);
+)
+{
+    /// <summary>The partitions in which the group has state, which a share group can have without an offset.</summary>
+    public IEnumerable<TopicPartition> Partitions { get; init; } = Positions.Keys;
+
+    /// <summary>Which offsets could not be read; null if <see cref="Positions"/> is complete.</summary>
+    public string? Problem { get; init; }
+}
 
 /// <summary>
 /// Describes consumer, share and streams groups in a common form. Only ListGroups returns a group's type, so a lookup
@@ -37,6 +44,9 @@ internal sealed record GroupSnapshot(
 /// </param>
 internal sealed class GroupLookup(ConsoleCluster cluster, ShareBacklogReader? backlogs = null)
 {
+    /// <summary>A broker that waits for a share coordinator would otherwise hold up the page.</summary>
+    private const int ShareOffsetsTimeoutMs = 3_000;
+
     /// <exception cref="BrokerException">There is no such group.</exception>
     public async Task<GroupSnapshot> Find(string id, CancellationToken cancellation)
     {
@@ -80,7 +90,7 @@ internal sealed class GroupLookup(ConsoleCluster cluster, ShareBacklogReader? ba
     }
 
     /// <summary>
-    /// Returns a listed group's offsets, or null if access is denied or its coordinator is unavailable.
+    /// Returns a listed group's offsets, or null if access is denied or any of them cannot be read.
     /// </summary>
     public async Task<IReadOnlyDictionary<TopicPartition, GroupPosition>?> GetPositions(
         GroupListing group,
@@ -91,9 +101,12 @@ internal sealed class GroupLookup(ConsoleCluster cluster, ShareBacklogReader? ba
             return null;
         try
         {
-            return IsShare(group.Type)
-                ? await ReadShareOffsets(group.Id, cancellation).ConfigureAwait(false)
-                : await ReadCommittedOffsets(group.Id, cancellation).ConfigureAwait(false);
+            if (!IsShare(group.Type))
+                return await ReadCommittedOffsets(group.Id, cancellation).ConfigureAwait(false);
+            var offsets = await ReadShareOffsets(group.Id, cancellation).ConfigureAwait(false);
+            return offsets.Errors.IsEmpty
+                ? await ToPositions(group.Id, offsets, cancellation).ConfigureAwait(false)
+                : null;
         }
         catch (BrokerException failure)
         {
@@ -166,17 +179,35 @@ internal sealed class GroupLookup(ConsoleCluster cluster, ShareBacklogReader? ba
                 PartitionNames(member.Partitions)
             )),
         ];
-        var positions = await ReadShareOffsets(id, cancellation).ConfigureAwait(false);
         var owners = OwnersByPartition(group.Members.Select(member => (member.Id, member.Partitions)));
-        return new GroupSnapshot(
+        var withoutOffsets = new GroupSnapshot(
             "share",
             group.State,
             Assignor: "",
             group.CoordinatorId,
             memberRows,
-            positions,
+            Positions: new Dictionary<TopicPartition, GroupPosition>(),
             owners
         );
+        try
+        {
+            var offsets = await ReadShareOffsets(id, cancellation).ConfigureAwait(false);
+            var positions = await ToPositions(id, offsets, cancellation).ConfigureAwait(false);
+            return withoutOffsets with
+            {
+                Positions = positions,
+                Partitions = [.. offsets.Partitions.Union(positions.Keys)],
+                Problem = offsets.Errors.IsEmpty ? null : $"Cannot read the start offsets of {offsets.Errors}.",
+            };
+        }
+        catch (BrokerException timedOut) when (timedOut.Code == ErrorCode.RequestTimedOut)
+        {
+            return withoutOffsets with
+            {
+                Problem =
+                    $"The start offsets of group {id} did not arrive in time. A share coordinator may be offline.",
+            };
+        }
     }
 
     private async Task<GroupSnapshot> DescribeStreamsGroup(string id, CancellationToken cancellation)
@@ -213,12 +244,16 @@ internal sealed class GroupLookup(ConsoleCluster cluster, ShareBacklogReader? ba
             offset => new GroupPosition(offset.Value.Offset.Value)
         );
 
-    private async Task<IReadOnlyDictionary<TopicPartition, GroupPosition>> ReadShareOffsets(
+    private Task<ShareGroupOffsets> ReadShareOffsets(string id, CancellationToken cancellation) =>
+        cluster.Admin.ShareGroups.PollOffsets(id, ShareOffsetsTimeoutMs, cancellation);
+
+    private async Task<IReadOnlyDictionary<TopicPartition, GroupPosition>> ToPositions(
         string id,
+        ShareGroupOffsets offsets,
         CancellationToken cancellation
     )
     {
-        var positions = (await cluster.Admin.ShareGroups.Offsets(id, cancellation).ConfigureAwait(false)).ToDictionary(
+        var positions = offsets.Started.ToDictionary(
             offset => offset.Key,
             offset => new GroupPosition(offset.Value.StartOffset, offset.Value.Lag >= 0 ? offset.Value.Lag : null)
         );

@@ -1,3 +1,6 @@
+using Microsoft.AspNetCore.Http;
+using Ottla.Client;
+using Ottla.Client.Admin;
 using Ottla.Console.Clusters;
 using Ottla.Console.Http;
 using Ottla.Protocol.Primitives;
@@ -14,6 +17,10 @@ internal sealed record ResetRequest(string Id, string? Topic, string To, long? V
 internal sealed record ResetRow(string Topic, int Partition, long? From, long To);
 
 /// <summary>Resets a group's offsets. A target outside the log is clamped to its start or end.</summary>
+/// <remarks>
+/// A reset of a topic covers all its partitions, also those without an offset. If one of them cannot be read, nothing
+/// is changed.
+/// </remarks>
 internal sealed class GroupOffsetResetter(ConsoleCluster cluster)
 {
     private readonly GroupLookup _groupLookup = new(cluster);
@@ -21,39 +28,29 @@ internal sealed class GroupOffsetResetter(ConsoleCluster cluster)
     public async Task<ResetRow[]> Preview(ResetRequest request, CancellationToken cancellation)
     {
         var group = await _groupLookup.Find(request.Id, cancellation).ConfigureAwait(false);
-        return await PlanReset(request, group.Positions, cancellation).ConfigureAwait(false);
+        return await PlanReset(request, group, cancellation).ConfigureAwait(false);
     }
 
-    private async Task<ResetRow[]> PlanReset(
-        ResetRequest request,
-        IReadOnlyDictionary<TopicPartition, GroupPosition> committed,
-        CancellationToken cancellation
-    )
+    private async Task<ResetRow[]> PlanReset(ResetRequest request, GroupSnapshot group, CancellationToken cancellation)
     {
-        var partitions = await SelectPartitions(request, committed.Keys, cancellation).ConfigureAwait(false);
+        var isSinglePartition = request is { Topic: not null, Partition: not null };
+        if (group.Problem is { } problem && !isSinglePartition)
+            throw Unavailable(problem);
+        var partitions = await SelectPartitions(request, group, cancellation).ConfigureAwait(false);
 
-        var startOffsets = await cluster
-            .ListOffsets(partitions, ListOffsetsTimestamp.Earliest, cancellation)
+        var startOffsets = await ListOffsets(partitions, ListOffsetsTimestamp.Earliest, cancellation)
             .ConfigureAwait(false);
-        var endOffsets = await cluster
-            .ListOffsets(partitions, ListOffsetsTimestamp.Latest, cancellation)
-            .ConfigureAwait(false);
+        var endOffsets = await ListOffsets(partitions, ListOffsetsTimestamp.Latest, cancellation).ConfigureAwait(false);
         var targets = request.To switch
         {
             "earliest" => startOffsets,
             "latest" => endOffsets,
-            "time" => await cluster
-                .ListOffsets(partitions, Math.Max(0, RequiredValue(request)), cancellation)
+            "time" => await ListOffsets(partitions, Math.Max(0, RequiredValue(request)), cancellation)
                 .ConfigureAwait(false),
             "offset" => partitions.ToDictionary(partition => partition, _ => new Offset(RequiredValue(request))),
             _ => throw new RefusedException("The reset target must be earliest, latest, time or offset."),
         };
-        var availablePartitions = partitions
-            .Where(partition => startOffsets.ContainsKey(partition) && endOffsets.ContainsKey(partition))
-            .Where(targets.ContainsKey)
-            .OrderBy(partition => partition.Topic, StringComparer.Ordinal)
-            .ThenBy(partition => partition.Partition);
-        return [.. availablePartitions.Select(PlanPartition)];
+        return [.. partitions.Select(PlanPartition)];
 
         ResetRow PlanPartition(TopicPartition partition)
         {
@@ -63,7 +60,7 @@ internal sealed class GroupOffsetResetter(ConsoleCluster cluster)
             var hasTarget = offset.Value >= 0 || request.To == "offset";
             var target = hasTarget ? offset.Value : endOffsets[partition].Value;
             var newOffset = Math.Clamp(target, startOffsets[partition].Value, endOffsets[partition].Value);
-            long? currentOffset = committed.TryGetValue(partition, out var position) ? position.Offset : null;
+            long? currentOffset = group.Positions.TryGetValue(partition, out var position) ? position.Offset : null;
             return new ResetRow(partition.Topic, partition.Partition, currentOffset, newOffset);
         }
     }
@@ -80,7 +77,7 @@ internal sealed class GroupOffsetResetter(ConsoleCluster cluster)
             );
         }
 
-        var rows = await PlanReset(request, group.Positions, cancellation).ConfigureAwait(false);
+        var rows = await PlanReset(request, group, cancellation).ConfigureAwait(false);
         if (rows.Length == 0)
             throw new RefusedException($"Group {request.Id} has no matching offsets to reset.");
         var offsets = rows.ToDictionary(row => new TopicPartition(row.Topic, row.Partition), row => new Offset(row.To));
@@ -88,27 +85,56 @@ internal sealed class GroupOffsetResetter(ConsoleCluster cluster)
         return rows.Length;
     }
 
+    /// <summary>Returns the partitions in order. The group need not have consumed a topic that is named.</summary>
     private async Task<List<TopicPartition>> SelectPartitions(
         ResetRequest request,
-        IEnumerable<TopicPartition> committed,
+        GroupSnapshot group,
         CancellationToken cancellation
     )
     {
-        var partitions = committed.Where(IsSelected).ToList();
-        if (partitions.Count > 0 || request.Topic is not { } topic)
-            return partitions;
+        List<string> names = request.Topic is { } named
+            ? [named]
+            : [.. group.Partitions.Select(partition => partition.Topic).Distinct()];
+        // DescribeTopicPartitions takes an empty list for all topics.
+        if (names.Count == 0)
+            return [];
 
-        // Offsets can also be set for a topic that the group has never consumed.
-        var described = await cluster.Admin.DescribeTopics([topic], cancellation: cancellation).ConfigureAwait(false);
-        var topicPartitions = described
-            .SelectMany(found => found.Partitions)
-            .Select(partition => new TopicPartition(topic, partition.Index));
-        return [.. topicPartitions.Where(IsSelected)];
-
-        bool IsSelected(TopicPartition partition) =>
-            (request.Topic is null || partition.Topic == request.Topic)
-            && (request.Partition is null || partition.Partition == request.Partition);
+        var described = await cluster.Admin.DescribeTopics(names, cancellation: cancellation).ConfigureAwait(false);
+        foreach (var topic in described.Where(topic => topic.Error != ErrorCode.UnknownTopicOrPartition))
+            BrokerException.ThrowIf(topic.Error, $"Cannot describe topic {topic.Name}. Nothing was changed.");
+        return
+        [
+            .. from topic in described.OrderBy(topic => topic.Name, StringComparer.Ordinal)
+            from partition in topic.Partitions
+            where request.Partition is null || partition.Index == request.Partition
+            select new TopicPartition(topic.Name, partition.Index),
+        ];
     }
+
+    /// <exception cref="RefusedException">A partition has no leader that responds.</exception>
+    private async Task<Dictionary<TopicPartition, Offset>> ListOffsets(
+        List<TopicPartition> partitions,
+        long timestamp,
+        CancellationToken cancellation
+    )
+    {
+        var timestamps = partitions.ToDictionary(partition => partition, _ => timestamp);
+        var found = await cluster
+            .Admin.ListAvailableOffsets(timestamps, cancellation: cancellation)
+            .ConfigureAwait(false);
+        var errors = new PartitionErrors();
+        foreach (var (partition, result) in found)
+            errors.Add(partition, result.Error);
+        if (!errors.IsEmpty)
+            throw Unavailable($"Cannot list the offsets of {errors}.");
+        return found.ToDictionary(entry => entry.Key, entry => entry.Value.Offset);
+    }
+
+    private static RefusedException Unavailable(string problem) =>
+        new(
+            $"{problem} Nothing was changed. Retry, or choose a topic and a partition to reset.",
+            StatusCodes.Status503ServiceUnavailable
+        );
 
     private static long RequiredValue(ResetRequest request) =>
         request.Value ?? throw new RefusedException($"A reset to {request.To} needs a value.");

@@ -26,6 +26,7 @@ internal sealed record LagRow(string Topic, int Partition, long? Committed, long
 
 /// <param name="Kind">`consumer`, `share` or `streams`.</param>
 /// <param name="History">Pairs of a Unix timestamp in milliseconds and the total lag at that time.</param>
+/// <param name="Problem">Which offsets could not be read, or null.</param>
 internal sealed record GroupResponse(
     string Id,
     string Kind,
@@ -36,7 +37,8 @@ internal sealed record GroupResponse(
     LagRow[] Partitions,
     long[][] History,
     OldestRecord? Oldest,
-    MemberEventRow[] Events
+    MemberEventRow[] Events,
+    string? Problem
 );
 
 /// <summary>A request to delete a group's committed offset for one partition.</summary>
@@ -97,9 +99,9 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogReader backl
         var id = request.RequiredQueryText("id");
         var group = await _groupLookup.Find(id, cancellation).ConfigureAwait(false);
         // Include partitions without a committed offset, because the page must show that their lag is unknown.
-        var topicPartitions = await AllPartitionsOfTopics(group.Positions.Keys, cancellation).ConfigureAwait(false);
+        var topicPartitions = await AllPartitionsOfTopics(group.Partitions, cancellation).ConfigureAwait(false);
         var partitions = group
-            .Positions.Keys.Union(group.MemberByPartition.Keys)
+            .Partitions.Union(group.MemberByPartition.Keys)
             .Union(topicPartitions)
             .OrderBy(partition => partition.Topic, StringComparer.Ordinal)
             .ThenBy(partition => partition.Partition)
@@ -109,7 +111,9 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogReader backl
             .ConfigureAwait(false);
         LagRow[] rows = [.. partitions.Select(partition => BuildLagRow(group, partition, endOffsets))];
         var isLagUnknown =
-            group.Positions.Count == 0 || Array.Exists(rows, row => row is { Committed: not null, End: null });
+            group.Problem is not null
+            || group.Positions.Count == 0
+            || Array.Exists(rows, row => row is { Committed: not null, End: null });
         var viewed = _lagHistory.Add(id, isLagUnknown ? null : rows.Sum(row => row.Lag ?? 0));
         var topics = group.Positions.Keys.Select(partition => new GroupTopic(id, partition.Topic)).Distinct();
         var periodic = cluster.PeriodicLags.TotalOf(topics).Select(point => new[] { point.AtMs, point.Lag });
@@ -127,7 +131,8 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogReader backl
             rows,
             history,
             status.Oldest,
-            status.Events
+            status.Events,
+            group.Problem
         );
     }
 

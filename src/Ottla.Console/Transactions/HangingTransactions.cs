@@ -1,8 +1,10 @@
+using Microsoft.AspNetCore.Http;
 using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Console.Clusters;
 using Ottla.Console.Http;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Text;
 
 namespace Ottla.Console.Transactions;
 
@@ -33,13 +35,15 @@ internal sealed class HangingTransactions(ConsoleCluster cluster)
             select (partition.Leader, Partition: new TopicPartition(topic.Name, partition.Index))
         ).ToList();
         var oldOpenTransactions = new List<(TopicPartition Partition, ProducerDescription Producer)>();
+        var failedCount = 0;
         foreach (var leader in onlinePartitions.GroupBy(entry => entry.Leader, entry => entry.Partition))
         {
             foreach (var chunk in leader.Chunk(PartitionsPerRequest))
             {
-                var producers = await cluster
-                    .Admin.Transactions.Producers(leader.Key, chunk, cancellation)
+                var (producers, errors) = await cluster
+                    .Admin.Transactions.AvailableProducers(leader.Key, chunk, cancellation)
                     .ConfigureAwait(false);
+                failedCount += errors.Partitions.Count;
                 oldOpenTransactions.AddRange(producers.Where(HasOldOpenTransaction));
             }
         }
@@ -63,7 +67,7 @@ internal sealed class HangingTransactions(ConsoleCluster cluster)
                 producer.LastTimestampMs
             );
         var offlineCount = metadata.Topics.Values.Sum(topic => topic.Partitions.Count) - onlinePartitions.Count;
-        return new HangingResponse([.. hanging], onlinePartitions.Count, offlineCount);
+        return new HangingResponse([.. hanging], onlinePartitions.Count - failedCount, offlineCount, failedCount);
     }
 
     /// <summary>Aborts the transaction in its partition, if it is still the one that the page showed.</summary>
@@ -105,6 +109,7 @@ internal sealed class HangingTransactions(ConsoleCluster cluster)
         && cluster.Time.GetUtcNow().ToUnixTimeMilliseconds() - entry.Producer.LastTimestampMs > AgeMinMs;
 
     /// <summary>Returns the partitions that the coordinators list in these producers' transactions.</summary>
+    /// <exception cref="RefusedException">A producer may belong to a coordinator that is missing.</exception>
     private async Task<HashSet<(long Producer, TopicPartition Partition)>> FindKnownToCoordinators(
         long[] producers,
         CancellationToken cancellation
@@ -113,9 +118,20 @@ internal sealed class HangingTransactions(ConsoleCluster cluster)
         var knownToCoordinators = new HashSet<(long, TopicPartition)>();
         if (producers.Length == 0)
             return knownToCoordinators;
-        var transactions = await cluster
-            .Admin.Transactions.List(producerIds: producers, cancellation: cancellation)
+        var metadata = await cluster.Admin.DescribeAll(cancellation).ConfigureAwait(false);
+        var (transactions, gap) = await cluster
+            .Admin.Transactions.ListAvailable(metadata, producerIds: producers, cancellation: cancellation)
             .ConfigureAwait(false);
+
+        // The missing coordinator may have committed the transaction in other partitions, so it must not be aborted.
+        var unknown = producers.Except(transactions.Select(listed => listed.ProducerId)).ToList();
+        if (unknown.Count > 0 && gap is not null)
+            throw new RefusedException(
+                $"Cannot tell whether the transactions of producer {NameList.Of(unknown)} hang, because {gap}. "
+                    + "Retry later. If the coordinator is lost for good, use ottla transactions abort.",
+                StatusCodes.Status503ServiceUnavailable
+            );
+
         foreach (var listed in transactions)
         {
             foreach (var partition in await PartitionsOfTransaction(listed.Id, cancellation).ConfigureAwait(false))

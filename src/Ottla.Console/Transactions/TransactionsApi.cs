@@ -22,7 +22,8 @@ internal sealed record TransactionRow(
 );
 
 /// <param name="Left">The number of open transactions that were omitted.</param>
-internal sealed record TransactionsResponse(TransactionRow[] Open, int Left);
+/// <param name="Problem">Why the list may be incomplete, or null.</param>
+internal sealed record TransactionsResponse(TransactionRow[] Open, int Left, string? Problem);
 
 /// <param name="Start">The offset of its first record.</param>
 /// <param name="Last">The producer's last write to the partition, in Unix milliseconds.</param>
@@ -30,7 +31,8 @@ internal sealed record HangingRow(string Topic, int Partition, long Producer, in
 
 /// <param name="Partitions">The number of partitions that were searched.</param>
 /// <param name="Offline">Partitions that were not searched because they have no leader.</param>
-internal sealed record HangingResponse(HangingRow[] Hanging, int Partitions, int Offline);
+/// <param name="Failed">Partitions that were not searched because their leader returned an error.</param>
+internal sealed record HangingResponse(HangingRow[] Hanging, int Partitions, int Offline, int Failed);
 
 internal sealed record AbortHangingRequest(string Topic, int Partition, long Producer, long Start);
 
@@ -51,8 +53,9 @@ internal sealed class TransactionsApi(ConsoleCluster cluster)
 
     public async Task<TransactionsResponse> List(HttpRequest request, CancellationToken cancellation)
     {
-        var listed = await cluster
-            .Admin.Transactions.List(states: _openStates, cancellation: cancellation)
+        var metadata = await cluster.GetMetadata(cancellation).ConfigureAwait(false);
+        var (listed, gap) = await cluster
+            .Admin.Transactions.ListAvailable(metadata, states: _openStates, cancellation: cancellation)
             .ConfigureAwait(false);
         var rows = new List<TransactionRow>();
         foreach (var chunk in listed.Take(ShownMax).Chunk(ConcurrentRequestsMax))
@@ -61,7 +64,9 @@ internal sealed class TransactionsApi(ConsoleCluster cluster)
                 .ConfigureAwait(false);
             rows.AddRange(described.OfType<TransactionRow>());
         }
-        return new TransactionsResponse([.. rows], Math.Max(0, listed.Count - ShownMax));
+
+        var problem = gap is null ? null : $"The list may be incomplete, because {gap}.";
+        return new TransactionsResponse([.. rows], Math.Max(0, listed.Count - ShownMax), problem);
     }
 
     public async Task<string> Abort(NameRequest transaction, CancellationToken cancellation)

@@ -31,7 +31,7 @@ export interface Config { name: string; value?: string; source: string; own: boo
 export interface GroupRow { id: string; state: string; type: string; lag?: number; topics: string[]; members?: number; waitingMs?: number }
 export interface Member { id: string; instance?: string; client: string; host: string; partitions: string[] }
 export interface Lag { topic: string; partition: number; committed?: number; end?: number; lag?: number; member?: string }
-export interface Group { id: string; kind: 'consumer' | 'share' | 'streams'; state: string; assignor: string; coordinator?: number; members: Member[]; partitions: Lag[]; history: [number, number][]; oldest?: OldestRecord; events?: MemberEvent[] }
+export interface Group { id: string; kind: 'consumer' | 'share' | 'streams'; state: string; assignor: string; coordinator?: number; members: Member[]; partitions: Lag[]; history: [number, number][]; oldest?: OldestRecord; events?: MemberEvent[]; problem?: string }
 export interface ResetRow { topic: string; partition: number; from?: number; to: number }
 export interface Field { text?: string; hex?: string; size: number }
 export interface RecordLine {
@@ -41,7 +41,7 @@ export interface RecordLine {
   read?: number; total?: number; passed?: number; problem?: string; isDone?: boolean;
 }
 export interface Transaction { id: string; state: string; producer: number; epoch: number; coordinator: number; timeoutMs: number; start?: number; partitions: string[]; left: number }
-export interface Transactions { open: Transaction[]; left: number }
+export interface Transactions { open: Transaction[]; left: number; problem?: string }
 export interface HangingTransaction { topic: string; partition: number; producer: number; epoch: number; start: number; last: number }
 export interface Directory { path: string; problem?: string; totalBytes?: number; usableBytes?: number; cordoned: boolean; replicas: number; bytes: number }
 export interface Feature { name: string; level: number; most?: number }

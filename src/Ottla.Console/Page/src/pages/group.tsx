@@ -27,15 +27,19 @@ export function GroupPage({ id }: { id: string }) {
     <FindingsOf kind="group" name={id} />
     <Shown from={group}>{data => {
       // while a leader is silent, the sum of the others would be too little
-      const isKnown = data.partitions.every(partition => partition.committed === undefined || partition.end !== undefined);
+      const isKnown = !data.problem
+        && data.partitions.every(partition => partition.committed === undefined || partition.end !== undefined);
       const lag = data.partitions.reduce((sum, partition) => sum + (partition.lag ?? 0), 0);
       const uncommitted = data.partitions.filter(partition => partition.committed === undefined).length;
       const hasOffsets = uncommitted < data.partitions.length;
+      const lagNote = !hasOffsets ? 'no committed offsets'
+        : uncommitted > 0 ? `excludes ${count(uncommitted, 'partition')} without a committed offset` : undefined;
       return <>
+        {data.problem && <p class="notice">{data.problem}</p>}
         <dl class="figures">
           <Figure name="State" value={<State of={data.state} group={id} />} />
           <Figure name="Lag" value={isKnown && hasOffsets ? number(lag) : 'unknown'}
-            note={!hasOffsets ? 'no committed offsets' : uncommitted > 0 ? `excludes ${count(uncommitted, 'partition')} without a committed offset` : undefined} />
+            note={data.problem ? undefined : lagNote} />
           {data.oldest && <Figure name="Oldest record has waited" note={`at offset ${data.oldest.offset} of ${shortenNames(data.oldest.topic)}-${data.oldest.partition}`}
             value={<Link to={messagePath(data.oldest.topic, data.oldest.partition, data.oldest.offset)}>{duration(data.oldest.waitingMs)}</Link>} />}
           <Figure name="Members" value={number(data.members.length)} />
@@ -50,7 +54,8 @@ export function GroupPage({ id }: { id: string }) {
           <Field label="New offset" hint={`The end offset is ${number(moved.end)}`}><input name="value" type="number" min="0" max={moved.end} defaultValue={`${moved.committed ?? ''}`} required autofocus /></Field>
         </Dialog>}
         <h2>Partitions</h2>
-        <Table<Lag> label="Partitions" rows={data.partitions} keyOf={row => `${row.topic}-${row.partition}`} empty="The group has no committed offsets." columns={[
+        <Table<Lag> label="Partitions" rows={data.partitions} keyOf={row => `${row.topic}-${row.partition}`}
+          empty={data.problem ? 'The offsets are unknown.' : 'The group has no committed offsets.'} columns={[
           { title: 'Topic', by: row => row.topic, cell: row => <Link to={topicPath(row.topic)}>{row.topic}</Link> },
           { title: 'Partition', right: true, by: row => row.partition, cell: row => row.partition },
           { title: 'Lag', right: true, by: row => row.lag, cell: row => number(row.lag) },
@@ -90,7 +95,8 @@ function Actions({ group, reload }: { group: Group; reload: () => void }) {
     {may('Delete') && <button class="danger" onClick={() => setOpen('delete')}>Delete</button>}
     {open === 'reset' && <Dialog title="Reset offsets" action={preview ? 'Reset' : 'Preview'} onClose={close} onSubmit={async form => {
       const value = form.get('value');
-      const request = { id: group.id, topic: form.get('topic') || null, to, value: value ? (to === 'time' ? new Date(String(value)).getTime() : Number(value)) : null };
+      const partition = form.get('partition') ? Number(form.get('partition')) : null;
+      const request = { id: group.id, topic: form.get('topic') || null, partition, to, value: value ? (to === 'time' ? new Date(String(value)).getTime() : Number(value)) : null };
       if (preview) return change('group/reset', request);
       setPreview(await post<ResetRow[]>('group/preview', request));
       return undefined;
@@ -102,6 +108,9 @@ function Actions({ group, reload }: { group: Group; reload: () => void }) {
       {to === 'time' && <Field label="Time"><input name="value" type="datetime-local" required onInput={() => setPreview(undefined)} /></Field>}
       {to === 'offset' && <Field label="Offset"><input name="value" type="number" min="0" required onInput={() => setPreview(undefined)} /></Field>}
       <Field label="Topic"><select name="topic" onChange={() => setPreview(undefined)}><option value="">All of the group's topics</option>{topics.map(topic => <option key={topic}>{topic}</option>)}</select></Field>
+      <Field label="Partition" hint="Leave it empty for all partitions.">
+        <input name="partition" type="number" min="0" onInput={() => setPreview(undefined)} />
+      </Field>
       {preview && <p role="status">This is a preview. Nothing has changed yet.</p>}
       {preview && <table class="preview"><thead><tr><th>Partition</th><th class="right">Current offset</th><th class="right">New offset</th></tr></thead>
         <tbody>{preview.map(row => <tr key={`${row.topic}-${row.partition}`}><td>{row.topic}-{row.partition}</td><td class="right">{number(row.from)}</td><td class="right">{number(row.to)}</td></tr>)}</tbody></table>}

@@ -18,6 +18,7 @@ export function TransactionsPage() {
     <h1>Transactions</h1>
     <h2>Open</h2>
     <Shown from={transactions}>{data => <>
+      {data.problem && <p class="notice">{data.problem}</p>}
       <Table<Transaction> label="Open transactions" rows={data.open} keyOf={transaction => transaction.id} sortedBy="Transactional ID"
         empty="There are no open transactions." columns={[
           { title: 'Transactional ID', by: transaction => transaction.id, cell: transaction => transaction.id },
@@ -41,7 +42,7 @@ export function TransactionsPage() {
 function Hanging() {
   const { say } = useDesk();
   const readOnly = !useRights().mayChange('Alter');
-  const [found, setFound] = useState<{ hanging: HangingTransaction[]; partitions: number; offline: number }>();
+  const [found, setFound] = useState<{ hanging: HangingTransaction[]; partitions: number; offline: number; failed: number }>();
   const [problem, setProblem] = useState('');
   const [isBusy, setBusy] = useState(false);
   const look = async () => {
@@ -61,6 +62,9 @@ function Hanging() {
     {problem && <p class="notice bad" role="alert">{problem}</p>}
     <div role="status">{found?.hanging.length === 0 && <p>No hanging transactions in {count(found.partitions, 'partition')}.</p>}</div>
     {found && found.offline > 0 && <p class="notice">{count(found.offline, 'offline partition')} could not be searched.</p>}
+    {found && found.failed > 0 && <p class="notice">
+      {count(found.failed, 'partition')} could not be searched. The search needs the Read permission on each topic.
+    </p>}
     {found && found.hanging.length > 0 && <p class="notice">
       A running transaction also appears here if you may not describe its transactional ID.
     </p>}
