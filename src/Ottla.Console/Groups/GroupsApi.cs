@@ -65,7 +65,12 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogReader backl
     /// <summary>All groups, or with `topic=` those that read it.</summary>
     public async Task<GroupRow[]> List(HttpRequest request, CancellationToken cancellation)
     {
+        var list = await cluster.Admin.Groups.ListWithCoverage([], [], cancellation).ConfigureAwait(false);
+        // The page would otherwise say that there are no groups.
+        if (list is { IsPartial: true, Groups.Count: 0 })
+            throw new BrokerException(ErrorCode.CoordinatorNotAvailable, list.Warning);
         var rows = await ListWithLag(
+                list.Groups,
                 request.Query["topic"].ToString(),
                 cluster.Diagnosis.GetLatestWithoutWaiting(),
                 cancellation
@@ -90,7 +95,11 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogReader backl
     /// <summary>The lag of all groups together; null if that of any group is unknown.</summary>
     public async Task<long?> TotalLag()
     {
-        var rows = await ListWithLag(topic: "", diagnosis: null, CancellationToken.None).ConfigureAwait(false);
+        var list = await cluster.Admin.Groups.ListWithCoverage([], [], CancellationToken.None).ConfigureAwait(false);
+        if (list.IsPartial)
+            return null;
+        var rows = await ListWithLag(list.Groups, topic: "", diagnosis: null, CancellationToken.None)
+            .ConfigureAwait(false);
         return Array.TrueForAll(rows, row => row.IsLagKnown) ? rows.Sum(row => row.Row.Lag) : null;
     }
 
@@ -230,12 +239,12 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogReader backl
     /// are left out.
     /// </param>
     private async Task<ListedGroup[]> ListWithLag(
+        IReadOnlyList<GroupListing> groups,
         string topic,
         DiagnosisResult? diagnosis,
         CancellationToken cancellation
     )
     {
-        var groups = await cluster.Admin.Groups.List(states: [], types: [], cancellation).ConfigureAwait(false);
         var skipsLag = groups.Count > GroupsWithLagMax && topic.Length == 0;
         if (skipsLag)
             return [.. groups.Select(group => WithoutLag(group, diagnosis))];

@@ -192,7 +192,8 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
             group.Id == Cluster.Options.Group || lag.Partition.Topic == Cluster.Options.Topic
         );
 
-        // Only its record shows whether an offset that has not moved is late. Without a history, each topic gets a lookup.
+        // Only its record shows whether an offset that has not moved is late. Without a history, each topic gets a
+        // lookup.
         var unmoved = idlest.Where(lag => lag.CommitHistory?.UnchangedMs >= PartitionLag.LateMsMin);
         var onePerTopic = unmoved
             .Concat(idlest.Where(lag => lag.CommitHistory is null))

@@ -151,13 +151,13 @@ internal sealed class ConsumerGroups : OptionTool
         if (!options.Has(_groupOptions.AllGroups))
             return [.. options.All(_groupOptions.Group).Distinct()];
 
-        var groups = await GroupFilter.ListConsumerGroups(admin, [], [], context.Cancelled);
+        var groups = await GroupFilter.ListConsumerGroups(admin, [], [], context);
         return [.. groups.Select(g => g.Id)];
     }
 
     private async Task List(AdminClient admin, GroupFilter filter, ParsedOptions options, CliContext context)
     {
-        var groups = await GroupFilter.ListConsumerGroups(admin, filter.States, filter.Types, context.Cancelled);
+        var groups = await GroupFilter.ListConsumerGroups(admin, filter.States, filter.Types, context);
         var (withState, withType) = (options.Has(_groupOptions.State), options.Has(_groupOptions.Type));
         if (!withState && !withType)
         {

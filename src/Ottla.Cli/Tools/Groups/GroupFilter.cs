@@ -1,4 +1,5 @@
 using Ottla.Cli.Options;
+using Ottla.Cli.Tools.Warnings;
 using Ottla.Client.Admin;
 
 namespace Ottla.Cli.Tools.Groups;
@@ -37,10 +38,10 @@ internal sealed class GroupFilter
         AdminClient admin,
         IReadOnlyList<string> states,
         IReadOnlyList<string> types,
-        CancellationToken cancellation
+        CliContext context
     )
     {
-        var groups = await admin.Groups.List(states, types, cancellation);
+        var groups = await ListedGroups.Read(admin, states, types, context);
         return [.. groups.Where(group => HasConsumerProtocol(group) && HasConsumerType(group))];
 
         // A group that only commits offsets has no protocol type, and older brokers report no group type.

@@ -1,5 +1,6 @@
 using Ottla.Cli.Formatters;
 using Ottla.Cli.Options;
+using Ottla.Cli.Tools.Warnings;
 using Ottla.Client.Admin;
 
 namespace Ottla.Cli.Tools.Groups;
@@ -20,7 +21,7 @@ internal sealed class GroupLister(string type, params string[] states)
         CliContext context
     )
     {
-        var groups = await admin.Groups.List(inStates, [type], context.Cancelled);
+        var groups = await ListedGroups.Read(admin, inStates, [type], context);
         return [.. groups.Where(group => group.Type.Equals(type, StringComparison.OrdinalIgnoreCase))];
     }
 

@@ -67,7 +67,7 @@ internal sealed class GroupsTool : OptionTool
         try
         {
             var table = new Table(("GROUP", 20), ("TYPE", 20), ("PROTOCOL", 20));
-            var allGroups = await admin.Groups.List([], [], context.Cancelled);
+            var allGroups = await ListedGroups.Read(admin, [], [], context);
             foreach (var group in allGroups.Where(g => MatchesFilter(g, requestedType, options)))
                 table.Add(group.Id, GroupFilter.Capitalize(group.KnownType), group.ProtocolType);
             table.Write(context);

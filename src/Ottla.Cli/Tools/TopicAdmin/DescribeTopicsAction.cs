@@ -113,7 +113,7 @@ internal sealed class DescribeTopicsAction(
     )
     {
         var deniedGroups = new List<string>();
-        var groupsByTopic = await ConsumingGroupFinder.Find(admin, topics, deniedGroups, context.Cancelled);
+        var groupsByTopic = await ConsumingGroupFinder.Find(admin, topics, deniedGroups, context);
         if (deniedGroups.Count > 0)
             context.Warn($"groups that this user may not describe were left out: {NameList.Of(deniedGroups)}");
 

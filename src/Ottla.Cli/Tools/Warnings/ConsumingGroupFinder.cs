@@ -23,9 +23,10 @@ internal static class ConsumingGroupFinder
         AdminClient admin,
         IReadOnlyList<TopicDescription> topics,
         List<string> denied,
-        CancellationToken cancellation
+        CliContext context
     )
     {
+        var cancellation = context.Cancelled;
         var partitions = topics
             .SelectMany(t => t.Partitions.Select(p => new TopicPartition(t.Name, p.Index)))
             .ToHashSet();
@@ -34,7 +35,7 @@ internal static class ConsumingGroupFinder
             cancellation: cancellation
         );
         var readers = new List<(string Topic, ConsumingGroup Reader)>();
-        var allGroups = await admin.Groups.List([], [], cancellation);
+        var allGroups = await ListedGroups.Read(admin, [], [], context);
         foreach (var groups in allGroups.Chunk(ConcurrentGroupsMax))
         {
             var committed = await Task.WhenAll(
