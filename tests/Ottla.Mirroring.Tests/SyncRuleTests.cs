@@ -1,4 +1,5 @@
 using Ottla.Client;
+using Ottla.Client.Admin;
 using Ottla.ClusterCopy.Ordering;
 using Ottla.Mirroring.Copying;
 using Ottla.Mirroring.Model;
@@ -123,6 +124,58 @@ public sealed class SyncRuleTests
         foreach (var work in stuck)
             Assert.True((await Assert.ThrowsAsync<BrokerException>(() => work)).IsRetriable);
         await gate.RunPreemptible(Task.FromResult, default);
+    }
+
+    [Theory]
+    [InlineData("Complete", ErrorCode.None, true)]
+    [InlineData("Unchecked", ErrorCode.None, true)]
+    [InlineData("Partial", ErrorCode.None, false)]
+    [InlineData("Complete", ErrorCode.CoordinatorNotAvailable, false)]
+    public void A_consumed_gap_is_accepted_only_if_no_group_is_known_to_be_missing(
+        string coverage,
+        ErrorCode otherGroupError,
+        bool isAccepted
+    )
+    {
+        var checkpoint = CheckpointAt(offset: 30, end: 30);
+        checkpoint = checkpoint with
+        {
+            Progress = checkpoint.Progress with { Groups = [.. checkpoint.Groups, new("other", otherGroupError, [])] },
+            Listing = new([], Enum.Parse<GroupCoverage>(coverage)),
+            WereCoordinatorsChecked = true,
+        };
+        var stopped = new PartitionStatus("t", 0, MirrorState.Stopped) { Gap = new(0, 10, 20) };
+
+        Assert.Equal(isAccepted, NextState(stopped, checkpoint).Gaps is not null);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_empty_range_is_stored_without_an_operator_only_if_it_is_expected(bool isExpected)
+    {
+        var range = new Gap(0, 10, 20) { IsAssumed = true };
+        var waiting = new PartitionStatus("t", 0, MirrorState.Waiting) { EmptyRange = range };
+
+        var state = NextState(waiting with { IsEmptyRangeExpected = isExpected }, CheckpointAt(offset: 30, end: 30));
+
+        Assert.Equal(isExpected ? [range] : null, state.Gaps);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_leader_of_an_earlier_release_removes_the_mark_of_checked_gaps(bool checksGaps)
+    {
+        var status = new PartitionStatus("t", 0, MirrorState.Copying) { ChecksGaps = checksGaps };
+        Assert.Equal(checksGaps, NextState(status, checkpoint: null).AreGapsChecked);
+    }
+
+    private static TopicState NextState(PartitionStatus status, Checkpoint? checkpoint)
+    {
+        var state = new TopicState("old", "source", Partitions: 1, AreGapsChecked: true);
+        var topic = new MirroredTopic("t", Uuid.Zero, 1, new Dictionary<string, string>(), state);
+        return new TopicStateUpdater(new LeaderReports(1, Of(status)), checkpoint).ComputeNextState(topic, nowMs: 0);
     }
 
     private static Checkpoint CheckpointAt(long offset, long end, long start = 0) =>

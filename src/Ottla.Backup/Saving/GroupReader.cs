@@ -8,7 +8,11 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Backup.Saving;
 
 /// <summary>A share group's start offsets and configs, or the reasons why they are unknown.</summary>
-internal sealed record ShareGroupResult(SavedGroup Group, ErrorCode OffsetsError, ErrorCode ConfigsError);
+internal sealed record ShareGroupResult(SavedGroup Group, ErrorCode OffsetsError, ErrorCode ConfigsError)
+{
+    /// <summary>Whether a start offset is gone, and it is unknown whether its coordinator was available.</summary>
+    public bool HasLostStartOffsets { get; init; }
+}
 
 /// <summary>What one pass of a backup has read of the source's groups.</summary>
 /// <param name="Consumers">The consumer groups that have an error, or offsets for the backup's partitions.</param>
@@ -54,14 +58,12 @@ internal sealed class GroupReader(AdminClient admin, Manifest? previous, Cancell
     private async Task<ShareGroupResult> ReadShareGroup(string id, HashSet<TopicPartition> partitions)
     {
         var group = new SavedGroup(id, IsShareGroup: true, Offsets: []);
+        bool hasLostStartOffsets;
         try
         {
-            var offsets = await admin.Calls.Cluster.Retry(
-                "listShareGroupOffsets",
-                _timeoutMs,
-                token => admin.ShareGroups.Offsets(id, token),
-                cancellation
-            );
+            var reader = new ShareOffsetReader(admin.Calls, id) { TimeoutMs = _timeoutMs, ChecksUnstarted = true };
+            var (offsets, unstarted, _) = await reader.Read(cancellation);
+            hasLostStartOffsets = MayHaveLostStartOffsets(id, unstarted);
             var saved = offsets
                 .Where(entry => partitions.Contains(entry.Key))
                 .Select(entry => new SavedOffset(entry.Key.Topic, entry.Key.Partition, entry.Value.StartOffset, ""));
@@ -75,15 +77,32 @@ internal sealed class GroupReader(AdminClient admin, Manifest? previous, Cancell
             return new ShareGroupResult(group, error, ErrorCode.None);
         }
 
+        var configsError = ErrorCode.None;
         try
         {
             group = group with { Configs = await GroupConfigCopy.Read(admin, id, cancellation) };
-            return new ShareGroupResult(group, ErrorCode.None, ErrorCode.None);
         }
         catch (BrokerException refused) when (!refused.IsRetriable)
         {
-            return new ShareGroupResult(group, ErrorCode.None, refused.Code);
+            configsError = refused.Code;
         }
+
+        return new ShareGroupResult(group, ErrorCode.None, configsError) { HasLostStartOffsets = hasLostStartOffsets };
+    }
+
+    /// <summary>
+    /// Apache Kafka reports a partition as not started while its share coordinator is offline. Only the metadata of the
+    /// state topic tells the two apart, so without it, a start offset that the previous backup has must still be there.
+    /// </summary>
+    private bool MayHaveLostStartOffsets(string id, IReadOnlyList<TopicPartition> unstarted)
+    {
+        var metadata = admin.Calls.Cluster.Metadata;
+        if (unstarted.Count == 0 || previous is null || metadata.Topic(ShareOffsetReader.StateTopic) is not null)
+            return false;
+
+        var sameTopics = previous.Topics.Where(topic => !SourceTopics.IsDeletedOrRecreated(topic, metadata));
+        var older = previous.GroupsFor(sameTopics).FirstOrDefault(group => group.Id == id)?.Offsets ?? [];
+        return older.Select(offset => new TopicPartition(offset.Topic, offset.Partition)).Intersect(unstarted).Any();
     }
 
     private void ShortenTimeout() => _timeoutMs = Math.Min(_timeoutMs, GroupOffsetCopy.TimeoutAfterOutageMs);

@@ -479,7 +479,15 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
         }
 
         if (IdentityOf(header) == expected)
-            return true;
+        {
+            var hasBatchInAssumedGap = reader.Next() && reader.Header.BaseOffset.Value < _nextOffset;
+            if (!hasBatchInAssumedGap)
+                return true;
+            AddNote(Note.CopiedAgain, "copied again, because the source has records at offsets that were skipped");
+            Restart();
+            return false;
+        }
+
         // The batch has changed. Compaction keeps a batch's epoch, so another epoch at the same offset proves a
         // truncation.
         var hasOtherEpoch =

@@ -179,6 +179,10 @@ internal sealed class SourceGroups(GroupReader reader, Losses losses, List<Note>
         var older = previousGroups.GetValueOrDefault(group.Id);
         if (offsetsError != ErrorCode.None)
             return ReportUnreadable(group.Id, offsetsError, older);
+
+        const string why = "some are gone, and their share coordinator may be offline";
+        if (result.HasLostStartOffsets && losses.KeepsPreviousCopy($"the start offsets of share group {group.Id}", why))
+            return older;
         if (configsError == ErrorCode.None)
             return group;
 

@@ -15,7 +15,7 @@ namespace Ottla.Client.Admin;
 /// </remarks>
 internal sealed class ShareOffsetReader(AdminCalls calls, string groupId)
 {
-    private const string StateTopic = "__share_group_state";
+    public const string StateTopic = "__share_group_state";
 
     private readonly CoordinatorLocator _coordinator = new(calls.Cluster, groupId);
 

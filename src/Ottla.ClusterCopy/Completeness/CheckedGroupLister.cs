@@ -103,15 +103,15 @@ internal sealed class CheckedGroupLister(AdminClient admin, CancellationToken ca
         if (topic is null)
             return CheckHiddenTopic(responses, probes, before.Brokers.Count);
 
-        var after = await Cluster.Refresh([OffsetsTopic], autoCreate: false, token).ConfigureAwait(false);
-        return CheckVisibleTopic(responses, probes, topic, after);
+        var interrupted = await CoordinatorCheck.FindInterrupted(Cluster, topic, token).ConfigureAwait(false);
+        return CheckVisibleTopic(responses, probes, topic, [.. interrupted.Select(one => one.Partition)]);
     }
 
     private static GroupList CheckVisibleTopic(
         List<BrokerListing> responses,
         List<string> probes,
         TopicMetadata topic,
-        ClusterMetadata after
+        HashSet<int> interrupted
     )
     {
         var byBroker = responses.ToDictionary(response => response.Broker);
@@ -124,8 +124,7 @@ internal sealed class CheckedGroupLister(AdminClient admin, CancellationToken ca
 
         bool WasListed(PartitionMetadata partition)
         {
-            var hasMoved = after.Partition(new(OffsetsTopic, partition.Index))?.LeaderEpoch != partition.LeaderEpoch;
-            if (hasMoved || !byBroker.TryGetValue(partition.Leader, out var leader))
+            if (interrupted.Contains(partition.Index) || !byBroker.TryGetValue(partition.Leader, out var leader))
                 return false;
             return leader.LoadedProbes is null || leader.LoadedProbes.Contains(probeByPartition[partition.Index]);
         }

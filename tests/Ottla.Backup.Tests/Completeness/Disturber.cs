@@ -131,21 +131,10 @@ internal sealed class Disturber(Source source, Scenario scenario)
         await Kafka.Faults.MoveLeaderAsync(topic, partition, 2);
     }
 
-    private async Task InterceptFetches()
-    {
-        var topics = await source.Cluster.Admin.DescribeTopics([Source.CompactedTopic]);
-        var broker = Kafka.GetBroker(Source.CompactedTopicLeader);
-        var addRequestFaults = broker.Node.DecorateConnection!;
-        broker.Node.DecorateConnection = (port, stream) =>
-            addRequestFaults(
-                port,
-                port == broker.Port ? new EmptyFetchStream(stream, topics[0].Id, () => _emptiesFetchResponses) : stream
-            );
-
-        // A node reads its decorator when it starts.
-        await broker.RestartAsync();
-        await Kafka.WaitForReplicationAsync();
-    }
+    private Task InterceptFetches() =>
+        EmptyFetchStream.Install(source.Cluster, Source.CompactedTopic, Source.CompactedTopicLeader, () =>
+            _emptiesFetchResponses
+        );
 
     private void EmptyFetchResponses()
     {

@@ -24,6 +24,20 @@ internal sealed class EmptyFetchStream(IByteStream inner, Uuid topicId, Func<boo
     private readonly List<byte> _received = [];
     private readonly List<byte> _unsent = [];
 
+    /// <summary>Restarts the broker with this stream around its client connections.</summary>
+    public static async Task Install(AdministeredCluster cluster, string topic, int brokerId, Func<bool> isActive)
+    {
+        var topicId = (await cluster.Admin.DescribeTopics([topic]))[0].Id;
+        var broker = cluster.Kafka.GetBroker(brokerId);
+        var addRequestFaults = broker.Node.DecorateConnection!;
+        broker.Node.DecorateConnection = (port, stream) =>
+            addRequestFaults(port, port == broker.Port ? new EmptyFetchStream(stream, topicId, isActive) : stream);
+
+        // A node reads its decorator when it starts.
+        await broker.RestartAsync();
+        await cluster.Kafka.WaitForReplicationAsync();
+    }
+
     public override async ValueTask<int> Receive(Memory<byte> buffer)
     {
         var count = await base.Receive(buffer);

@@ -21,7 +21,7 @@ internal sealed class SecuredCluster(EmbeddedKafka kafka) : AdministeredCluster(
 
     public string RegistryUrl => Kafka.Brokers[0].SchemaRegistryUrl;
 
-    private RegistryClient Registry =>
+    public RegistryClient Registry =>
         new(
             new(new Uri(RegistryUrl), RegistryEndpoint.Basic(PropertiesOf(Kafka, SuperUser)["basic.auth.user.info"])),
             Platform

@@ -9,6 +9,7 @@ using Ottla.Log;
 using Ottla.Log.Appending;
 using Ottla.Log.Segments;
 using Ottla.Metadata.Image;
+using Ottla.Network.Services;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
@@ -189,6 +190,31 @@ public sealed class FetchHandlerTests : IHostedTopics
 
         Assert.True(BatchHeader.TryRead((await fetching).Records.Memory.Span, out var batch));
         Assert.Equal((10, 0, 0), (batch.NextOffset.Value, batch.RecordCount, batch.PartitionLeaderEpoch.Value));
+    }
+
+    [Theory]
+    [InlineData(true, 2, 10L)]
+    [InlineData(true, 0, null)]
+    [InlineData(true, 10, null)]
+    [InlineData(false, 2, null)]
+    public async Task A_gap_at_the_fetch_offset_is_confirmed_on_request(bool isRequested, long offset, long? gapEnd)
+    {
+        var log = First.Log!;
+        log.Configure(log.Settings with { Compact = true });
+        SegmentRolling.Roll(log.State, baseOffset: 10);
+        log.State.AdvanceLogEndOffset(10);
+        await FetchWithoutWaiting(Request(Follower, offset: 10));
+        var request = Request(Consumer, offset: offset);
+        if (isRequested)
+            GapTag.Request(request);
+
+        Assert.Equal(gapEnd, GapTag.Read(await FetchWithoutWaiting(request))?.Value);
+
+        async Task<FetchResponse.PartitionData> FetchWithoutWaiting(FetchRequest fetch)
+        {
+            fetch.MaxWaitMs = 0;
+            return TopicClient.SinglePartition(await Send(fetch));
+        }
     }
 
     HostedTopic? IHostedTopics.Find(string topic) => First.Topic;
