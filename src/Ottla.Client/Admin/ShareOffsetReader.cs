@@ -81,8 +81,10 @@ internal sealed class ShareOffsetReader(AdminCalls calls, string groupId)
         var request = new DescribeShareGroupOffsetsRequest { Groups = [new() { GroupId = groupId, Topics = null }] };
         var connection = await _coordinator.Connect(cancellation).ConfigureAwait(false);
         calls.Options.Asking?.Invoke(ApiKey.DescribeShareGroupOffsets, connection.Address);
+        // The request's timeout closes the connection, so that later requests do not wait behind a delayed one.
+        var requestTimeoutMs = Math.Min(TimeoutMs, calls.Options.RequestTimeoutMs);
         var response = await connection
-            .SendRequest(Apis.DescribeShareGroupOffsets, request, cancellation)
+            .SendRequest(Apis.DescribeShareGroupOffsets, request, cancellation, requestTimeoutMs)
             .ConfigureAwait(false);
         var group = response.Groups.FirstOrDefault() ?? throw new BrokerException(ErrorCode.UnknownServerError);
         _coordinator.InvalidateOnError(group.ErrorCode);
