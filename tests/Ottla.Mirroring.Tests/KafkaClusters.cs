@@ -80,8 +80,8 @@ internal sealed class KafkaClusters : IAsyncDisposable
 
     public string PathOf(string name) => Path.Combine(_directory, name);
 
-    public AdminClient ConnectToSource() =>
-        new(ClientOptions.From(new ClientSettings(Login("app", "app"))), TestCluster.Platform);
+    public AdminClient ConnectToSource(string user = "app", string password = "app") =>
+        new(ClientOptions.From(new ClientSettings(Login(user, password))), TestCluster.Platform);
 
     public Task<string> Mirror(params string[] arguments) =>
         OutputOf(new([.. OttlaCommand, "mirror", "--bootstrap-server", DestinationServers, .. arguments]));

@@ -1,6 +1,7 @@
 using Ottla.Backup.Format;
 using Ottla.Client.Admin;
 using Ottla.Client.Clusters;
+using Ottla.ClusterCopy.Completeness;
 using Ottla.ClusterCopy.State;
 using Ottla.Protocol.Primitives;
 using Ottla.Schemas.Remote;
@@ -75,7 +76,7 @@ internal sealed class SourceSchemas(AdminClient admin, RegistryLocator locator, 
         var missing = (previous?.Schemas?.Versions ?? [])
             .ExceptBy(export.Versions.Select(version => version.Key), version => version.Key)
             .ToList();
-        var unreadable = isOtherRegistry ? missing : await FindHidden(missing);
+        var unreadable = isOtherRegistry ? missing : await MissingSchemas.FindHidden(_registry, missing, cancellation);
         var subjects = Note.JoinSorted(unreadable.Select(version => version.Subject).Distinct());
         var why = isOtherRegistry ? "the previous backup had --schema-registry" : "access is denied";
         var keepsVersions = unreadable.Count > 0 && losses.KeepsPreviousCopy($"the schemas of {subjects}", why);
@@ -111,36 +112,6 @@ internal sealed class SourceSchemas(AdminClient admin, RegistryLocator locator, 
             Versions = [.. export.Versions, .. kept],
             Configs = export.Configs.UnionBy(keptConfigs, config => config.Key).ToDictionary(),
         };
-    }
-
-    /// <summary>A request by subject is denied whether or not it exists, but one by ID tells the two apart.</summary>
-    private async Task<List<ExportedSchema>> FindHidden(List<ExportedSchema> missing)
-    {
-        List<ExportedSchema> hidden = [];
-        foreach (var subject in missing.GroupBy(version => version.Subject))
-        {
-            if (await StatusOf($"{RegistryClient.PathOf(subject.Key)}/versions?deleted=true") is not (401 or 403))
-                continue;
-            foreach (var version in subject)
-            {
-                if (await StatusOf(SchemaExport.PathOfId(version)) != 404)
-                    hidden.Add(version);
-            }
-        }
-
-        return hidden;
-    }
-
-    private async Task<int> StatusOf(string path)
-    {
-        try
-        {
-            return await _registry!.Get(path, _ => 200, cancellation);
-        }
-        catch (RegistryException refused) when (refused.Status is 401 or 403 or 404)
-        {
-            return refused.Status;
-        }
     }
 
     /// <summary>Only a request by name tells a missing topic from one that the user may not describe.</summary>

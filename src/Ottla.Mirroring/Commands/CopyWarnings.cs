@@ -1,4 +1,5 @@
 using Ottla.ClusterCopy.State;
+using Ottla.Configuration.Effective;
 using Ottla.Mirroring.Copying;
 using Ottla.Mirroring.Model;
 
@@ -7,17 +8,13 @@ namespace Ottla.Mirroring.Commands;
 /// <summary>The warnings about mirrored topics that a promotion and its dry run both give. No I/O.</summary>
 internal static class CopyWarnings
 {
-    public static IEnumerable<string> For(List<MirroredTopic> topics, MirrorHost host)
+    public static IEnumerable<string> For(List<MirroredTopic> topics, EffectiveConfig destination)
     {
         var uncheckedTopics = topics.Where(topic =>
             !topic.State.AreGapsChecked && TombstoneRetention.Of(topic.Configs) is not null
         );
         var configs = topics.Select(topic => (topic.Name, topic.Configs));
-        return
-        [
-            .. uncheckedTopics.Select(DescribeUnchecked),
-            .. new RetentionWarnings(host.CurrentConfig()).For(configs),
-        ];
+        return [.. uncheckedTopics.Select(DescribeUnchecked), .. new RetentionWarnings(destination).For(configs)];
     }
 
     private static string DescribeUnchecked(MirroredTopic topic) =>

@@ -112,7 +112,7 @@ internal sealed class Promotion(
         // A gap is a range of offsets that the source deleted before they were copied.
         _warnings.AddRange(promoted.SelectMany(MirrorDescription.DescribeGaps));
         var finished = promoted.FindAll(topic => namesToFinish.Contains(topic.Name));
-        _warnings.AddRange(CopyWarnings.For(finished, host));
+        _warnings.AddRange(CopyWarnings.For(finished, host.CurrentConfig()));
         foreach (var topic in finished.Where(topic => topic.State.IsProtected))
             _warnings.Add($"Topic {topic.Name} now has {TopicSettings.DeletionProtectionName}=true, as at the source.");
         foreach (var (partition, position) in finishedPositions)

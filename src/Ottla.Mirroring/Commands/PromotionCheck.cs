@@ -313,8 +313,9 @@ internal sealed class PromotionCheck(
     private async Task CopySchemas(CancellationToken cancellation)
     {
         var problems = await session.Sync.Schemas.Run(trustsLastRun: false, cancellation).ConfigureAwait(false);
+        problems.AddRange(await session.Sync.Schemas.DescribeHiddenSubjects(cancellation).ConfigureAwait(false));
         if (selection.IsWholeMirror)
-            RefuseIfAny(problems, $"Some schemas cannot be copied. {NothingPromoted}");
+            RefuseIfAny(problems, $"Some schemas cannot be copied. {NothingPromoted} To do without them, use --force.");
         Warnings.AddRange(problems);
     }
 

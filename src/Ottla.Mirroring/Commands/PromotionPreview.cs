@@ -44,7 +44,7 @@ internal sealed class PromotionPreview(
         var reports = await destination.FetchLeaderReports(selection.MirrorName, cancellation).ConfigureAwait(false);
         WarnOfUncopiedRecords(readOnlyTopics, reports);
         WarnOfUncopiedTopics();
-        _warnings.AddRange(CopyWarnings.For(readOnlyTopics, host));
+        _warnings.AddRange(CopyWarnings.For(readOnlyTopics, host.CurrentConfig()));
 
         // In a dry run, this only lists the warnings about consumer groups, and corrects no offsets.
         var groups = new FailoverGroups(selection, session?.Sync, _sourceSnapshot, destination);

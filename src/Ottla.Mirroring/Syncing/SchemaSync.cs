@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Ottla.ClusterCopy.Completeness;
 using Ottla.ClusterCopy.State;
 using Ottla.Network.Links;
 using Ottla.Protocol.Primitives;
@@ -95,6 +96,24 @@ internal sealed class SchemaSync(SourceCluster source, MirrorHost host)
         var problems = await new SchemaUpdate(export, existing, writer).Run().ConfigureAwait(false);
         _isLastDownloadCopied = problems.Count == 0;
         return problems;
+    }
+
+    /// <summary>
+    /// Returns a message for each copied subject that the last download lacks because the mirror's user may no longer
+    /// read it. The source may have newer versions of it.
+    /// </summary>
+    /// <exception cref="RegistryException">A registry is unavailable.</exception>
+    public async Task<IEnumerable<string>> DescribeHiddenSubjects(CancellationToken cancellation)
+    {
+        var copied = await SchemaExport.ReadVersions(host.Registry(), cancellation).ConfigureAwait(false);
+        var sourceSubjects = LastDownload!.Versions.Select(version => version.Subject).ToHashSet();
+        var missing = copied.Where(version => !version.IsDeleted && !sourceSubjects.Contains(version.Subject));
+        var hidden = await MissingSchemas
+            .FindHidden(source.CreateRegistryClient(), missing, cancellation)
+            .ConfigureAwait(false);
+        return hidden
+            .DistinctBy(version => version.Subject)
+            .Select(version => $"Subject {version.Subject}: the mirror's user may no longer read it at the source.");
     }
 
     /// <summary>
