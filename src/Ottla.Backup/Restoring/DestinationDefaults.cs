@@ -22,8 +22,8 @@ internal static class DestinationDefaults
         if (described.Error != ErrorCode.None)
         {
             var message =
-                $"This cluster's defaults for retention cannot be read ({described.Error.ProtocolName()}), and may keep "
-                + "less than the restored topics' configs. If a tool such as Terraform manages the configs, "
+                $"This cluster's defaults for retention cannot be read ({described.Error.ProtocolName()}), and may "
+                + "keep less than the restored topics' configs. If a tool such as Terraform manages the configs, "
                 + "add the retention and cleanup configs to its files before it runs.";
             return [new Note(Note.Unchecked, message)];
         }

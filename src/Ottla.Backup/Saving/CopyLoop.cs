@@ -337,12 +337,16 @@ internal sealed class CopyLoop(
     private string DescribeTimeout(PartitionCopy copy)
     {
         if (!_silent.Contains(copy))
-            return $"Cannot read {copy.Partition}: {_lastFetchError ?? "its leader returns no records"} (for {TimeoutMs} ms).";
+        {
+            var reason = _lastFetchError ?? "its leader returns no records";
+            return $"Cannot read {copy.Partition}: {reason} (for {TimeoutMs} ms).";
+        }
 
         return $"{DescribeSilence(copy)} (for {TimeoutMs} ms). Try again when that broker is less busy. "
             + "If no consumer gets those records either, skip them with --accept-loss.";
     }
 
     private static string DescribeSilence(PartitionCopy copy) =>
-        $"Cannot read {copy.Partition}: its leader returns no records, although the log ends at offset {copy.EndOffset}";
+        $"Cannot read {copy.Partition}: its leader returns no records, "
+        + $"although the log ends at offset {copy.EndOffset}";
 }

@@ -134,7 +134,7 @@ internal sealed class SourceGroups(GroupReader reader, Losses losses, List<Note>
         new(new TopicPartition(one.Topic, one.Partition), one.Offset, one.Metadata);
 
     /// <summary>The current groups, with the previous backup's offsets for whatever could not be read.</summary>
-    private IEnumerable<SavedGroup> LatestKnownGroups(
+    private List<SavedGroup> LatestKnownGroups(
         Dictionary<string, SavedGroup> previousGroups,
         HashSet<string> keptTopics
     )
@@ -162,7 +162,7 @@ internal sealed class SourceGroups(GroupReader reader, Losses losses, List<Note>
                 };
         }
 
-        return groups.Values;
+        return [.. groups.Values];
     }
 
     private SavedGroup? CurrentOrPrevious(GroupOffsetsResult result, Dictionary<string, SavedGroup> previousGroups)

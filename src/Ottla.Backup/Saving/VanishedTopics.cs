@@ -59,7 +59,8 @@ internal sealed class VanishedTopics(
         SourceTopics.IsRecreated(topic, metadata)
             ? new Note(
                 Note.Replaced,
-                $"Topic {topic.Name} was deleted and created again. Backup {earlier.PreviousBackup!.Id} has the old one."
+                $"Topic {topic.Name} was deleted and created again. "
+                    + $"Backup {earlier.PreviousBackup!.Id} has the old one."
             )
             : new Note(Note.NotSaved, $"Topic {topic.Name}, which does not exist now.");
 }

@@ -16,7 +16,8 @@ internal static class CoordinatorRules
         var afterFailure =
             $"Read the error in the log of broker {broker.Id}, and restart that broker. If another replica loads the "
             + "partition meanwhile, only this copy is faulty: take the broker out of the partition's replicas with "
-            + "ottla reassign-partitions, or it fails again when it leads. Otherwise keep the log files and report the error.";
+            + "ottla reassign-partitions, or it fails again when it leads. "
+            + "Otherwise keep the log files and report the error.";
         foreach (var line in broker.Configs.Lines(CoordinatorStatus.LoadFailedName))
             yield return FindingOf(broker.Id, line) with
             {

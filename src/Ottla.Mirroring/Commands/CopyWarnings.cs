@@ -18,6 +18,6 @@ internal static class CopyWarnings
     }
 
     private static string DescribeUnchecked(MirroredTopic topic) =>
-        $"Topic {topic.Name} may lack records, because an earlier release has copied it and could mistake a busy source "
-        + "for the end of a compacted log. Compare it with the source, or mirror it again.";
+        $"Topic {topic.Name} may lack records, because an earlier release has copied it and could mistake a busy "
+        + "source for the end of a compacted log. Compare it with the source, or mirror it again.";
 }

@@ -139,7 +139,8 @@ internal sealed class PromotionCheck(
         if (coverage == GroupCoverage.Partial)
             throw Refusal(
                 $"Some groups of the source cannot be read, because {reason}. {NothingPromoted} "
-                    + "Start the source's missing brokers, or use --force to promote without those groups' latest offsets."
+                    + "Start the source's missing brokers, "
+                    + "or use --force to promote without those groups' latest offsets."
             );
         if (coverage == GroupCoverage.Unchecked)
             Warnings.Add($"It is unknown whether all group coordinators of the source have responded: {reason}.");
