@@ -53,7 +53,7 @@ internal sealed record GroupList(IReadOnlyList<GroupListing> Groups, GroupCovera
         return missing.Count == 0 ? new(groups, GroupCoverage.Complete) : WithoutCoordinators(groups, missing);
     }
 
-    /// <summary>A list that lacks the groups of these partitions of `__consumer_offsets`.</summary>
+    /// <summary>A list that lacks the groups of these partitions of <c>__consumer_offsets</c>.</summary>
     public static GroupList WithoutCoordinators(IReadOnlyList<GroupListing> groups, List<int> partitions)
     {
         var numbers = string.Join(", ", partitions.Take(PartitionsShown));
