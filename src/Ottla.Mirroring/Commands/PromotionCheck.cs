@@ -60,6 +60,7 @@ internal sealed class PromotionCheck(
             throw Refusal($"The mirror is paused. Resume it first. {NothingPromoted}");
         var metadata = await AwaitSourceOrRefuse(Source.FetchMetadata(null, cancellation), SourceLostAdvice)
             .ConfigureAwait(false);
+        await RequireReadableAcls(cancellation).ConfigureAwait(false);
         await SyncTopicsOrRefuse(metadata, cancellation).ConfigureAwait(false);
         var highWatermarks = await ReadFinalSourceEnds(cancellation).ConfigureAwait(false);
 
@@ -72,6 +73,16 @@ internal sealed class PromotionCheck(
         // A producer may have written to the source during these steps.
         await RequireSourceIdle(highWatermarks, cancellation).ConfigureAwait(false);
         return null;
+    }
+
+    /// <summary>Without this check, a denial by the source would look like one by this cluster.</summary>
+    private async Task RequireReadableAcls(CancellationToken cancellation)
+    {
+        const string advice =
+            "To copy its ACLs, the mirror's user needs Describe on that cluster. "
+            + $"To do without their latest changes, use --force. {NothingPromoted}";
+        if (mirror.Definition.CopiesAcls)
+            await AwaitSourceOrRefuse(AclSync.Read(Source.Admin, "source", cancellation), advice).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -94,7 +105,9 @@ internal sealed class PromotionCheck(
         );
         RefuseIfAny(
             selection.CopiedTopics().Where(topic => metadata.Topic(topic.Name) is null).Select(topic => topic.Name),
-            $"The source no longer has these topics, or hides them. Delete them here, or promote them with --force --topics. {NothingPromoted}"
+            "The source no longer has these topics, or hides them. If the mirror's user has lost its rights to them, "
+                + "grant those again. Otherwise delete the topics here too, or promote them with --force --topics. "
+                + NothingPromoted
         );
         if (selection.CopiedTopics().Count == 0 && !mirror.Definition.CopiesSchemas)
             throw Refusal(
@@ -331,7 +344,8 @@ internal sealed class PromotionCheck(
         var report = new GroupReport(checkpoint, localGroups, selection.Matches);
         RefuseIfAny(
             report.DescribeFailedGroups(),
-            $"Some groups would be skipped. Stop their members, or leave the groups out with --alter --groups. {NothingPromoted}"
+            "Some groups would be skipped. Stop their members here, grant the rights that are missing at the source, "
+                + $"leave the groups out with --alter --groups, or use --force. {NothingPromoted}"
         );
         Warnings.AddRange([.. report.DescribeGroupsAheadOfSource(), .. report.DescribeOffsetsMissingAtSource()]);
         if (checkpoint.Groups.Count == 0)
