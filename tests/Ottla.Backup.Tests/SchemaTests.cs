@@ -50,7 +50,7 @@ public sealed class SchemaTests
             Fails(await _store.TryRestore(target))
         );
         Assert.Empty(await target.Topics());
-        await _store.Restore(target, "--skip", "schemas");
+        Assert.Contains("a new schema may take an ID", await _store.Restore(target, "--skip", "schemas"));
         Assert.Single(await target.Schemas());
     }
 

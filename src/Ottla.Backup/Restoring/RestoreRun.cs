@@ -102,6 +102,7 @@ internal sealed class RestoreRun(
         {
             var savedTopics = plan.Topics.Select(topic => topic.Saved);
             _notes.AddRange(plan.Manifest.WarnOfUncheckedTopics(savedTopics));
+            WarnOfSkippedSchemas(plan.Manifest);
             _notes.AddRange(await DestinationDefaults.WarnOfShorterRetention(admin, plan, cancellation));
         }
 
@@ -233,6 +234,16 @@ internal sealed class RestoreRun(
             problems.Add($"The backup has schemas. {unusable.Message} Use --schema-registry or --skip schemas.");
             return null;
         }
+    }
+
+    /// <summary>Such a restore leaves the registry alone, and so cannot reserve the IDs either.</summary>
+    private void WarnOfSkippedSchemas(Manifest manifest)
+    {
+        const string message =
+            "The backup's schemas are skipped, so a new schema may take an ID that restored records use. "
+            + "If this cluster's registry should have them, restore with --only schemas before you register any.";
+        if (manifest.Schemas is { Versions.Count: > 0 } && options.SkippedParts.Contains(RestorePart.Schemas))
+            _notes.Add(new Note(Note.Unchecked, message));
     }
 
     /// <summary>

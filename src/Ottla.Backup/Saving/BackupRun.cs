@@ -230,6 +230,8 @@ internal sealed class BackupRun(
         DataFileRewriter rewriter
     )
     {
+        // Missing ACLs, quotas or schemas, which are noted below, do not make a group skip work.
+        var mayLackRecords = _notes.Exists(note => note.Kind == Note.Incomplete);
         var state = new SourceState(admin, losses, _notes, cancellation);
         var manifest = copied with
         {
@@ -244,7 +246,7 @@ internal sealed class BackupRun(
         List<SavedTopic> topics = [];
         foreach (var topic in copied.Topics)
             topics.Add(await rewriter.TrimAndMerge(topic));
-        if (_notes.Exists(note => note.Kind == Note.Incomplete))
+        if (mayLackRecords)
             _notes.AddRange(
                 Note.GroupsAtRisk(copied.Groups.Select(group => group.Id), "the backup may lack their output")
             );

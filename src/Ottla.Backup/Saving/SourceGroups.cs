@@ -62,7 +62,9 @@ internal sealed class SourceGroups(GroupReader reader, Losses losses, List<Note>
             notes.Add(
                 new(
                     Note.NotSaved,
-                    $"The current group offsets, because a transaction in {partitionWithOpenTransaction} did not end. {FallbackMessage}"
+                    $"The current group offsets, because a transaction in {partitionWithOpenTransaction} did not end. "
+                        + $"{FallbackMessage} Other groups would start at the beginning. "
+                        + "If the transaction is still running, grant this user Describe on its transactional ID."
                 )
             );
         var savedLogStartOffsets = LogStartOffsetsOf(topics);

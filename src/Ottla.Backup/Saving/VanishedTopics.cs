@@ -62,5 +62,5 @@ internal sealed class VanishedTopics(
                 $"Topic {topic.Name} was deleted and created again. "
                     + $"Backup {earlier.PreviousBackup!.Id} has the old one."
             )
-            : new Note(Note.NotSaved, $"Topic {topic.Name}, which does not exist now.");
+            : new Note(Note.NotSaved, $"Topic {topic.Name}, which was deleted.");
 }
