@@ -52,7 +52,7 @@ internal static class ClientQuery
         var described = (await admin.DescribeTopics([topic], cancellation: cancellation).ConfigureAwait(false))[0];
         BrokerException.ThrowIf(
             described.Error,
-            $"Cannot describe the topic {topic}: {described.Error.UsualMessage()}"
+            $"Cannot describe the topic {topic}: {described.Error.UsualMessageOrName()}"
         );
         return described.Partitions.SelectMany(partition => partition.Replicas);
     }

@@ -102,7 +102,7 @@ internal sealed class DeadLetterRedrive(
         var described = (await admin.DescribeTopics([topic], cancellation: cancellation).ConfigureAwait(false))[0];
         BrokerException.ThrowIf(
             described.Error,
-            $"Cannot read the dead-letter topic {topic}: {described.Error.UsualMessage()}"
+            $"Cannot read the dead-letter topic {topic}: {described.Error.UsualMessageOrName()}"
         );
         var partitions = described.Partitions.Select(partition => new TopicPartition(topic, partition.Index)).ToList();
         var starts = await ListOffsetsOrThrow(partitions, EarliestTimestamp, cancellation).ConfigureAwait(false);
@@ -149,7 +149,7 @@ internal sealed class DeadLetterRedrive(
             )
             .ConfigureAwait(false);
         foreach (var (partition, offset) in found)
-            BrokerException.ThrowIf(offset.Error, $"{partition}: {offset.Error.UsualMessage()}");
+            BrokerException.ThrowIf(offset.Error, $"Cannot read {partition}: {offset.Error.UsualMessageOrName()}");
         return found.ToDictionary();
     }
 

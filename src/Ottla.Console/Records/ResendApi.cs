@@ -105,7 +105,7 @@ internal sealed class ResendApi(ConsoleCluster cluster, SearchLimits limits)
                 $"You have no permission for topic {topic}. A resend needs Read on the source and Write on the target.",
                 StatusCodes.Status403Forbidden
             ),
-            _ => throw new RefusedException($"Cannot use topic {topic}: {described.Error.UsualMessage()}"),
+            _ => throw new RefusedException($"Cannot use topic {topic}: {described.Error.UsualMessageOrName()}"),
         };
     }
 

@@ -177,6 +177,9 @@ public static class ErrorCodes
             _ => null,
         };
 
+    /// <summary>The default error message, or the error's name if it has none.</summary>
+    internal static string UsualMessageOrName(this ErrorCode code) => code.UsualMessage() ?? code.ProtocolName();
+
     /// <summary>Whether the authorizer denied the request.</summary>
     public static bool IsDenial(this ErrorCode code) =>
         code

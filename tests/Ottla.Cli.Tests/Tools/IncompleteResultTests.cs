@@ -208,6 +208,7 @@ public sealed class IncompleteResultTests : IAsyncDisposable
         var described = await _cluster.Run("topics", "--describe --topic t --groups");
         Assert.Contains("Group: app\tState: Empty\tPartitions: 1\tLag: -", described.Out);
         Assert.Contains("offline were left out: 2", (await _cluster.Run("log-dirs", "--describe")).Notices);
+        Assert.Equal(1, (await _cluster.Run("transactions", "find-hanging --broker-id 2")).Status);
     }
 
     [Fact]

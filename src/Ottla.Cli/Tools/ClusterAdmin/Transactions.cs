@@ -446,13 +446,27 @@ internal sealed class Transactions : CommandTool
             BrokerException.ThrowIf(described.Error);
             foreach (var partition in described.Partitions)
             {
-                var matchesBroker = !command.Has(_broker) || partition.Leader == command.Int(_broker);
+                var matchesBroker = !command.Has(_broker) || IsOnBroker(partition, command.Int(_broker));
                 var matchesIndex = !command.Has(_partition) || partition.Index == command.Int(_partition);
-                if (matchesBroker && matchesIndex)
-                    partitions.Add(new TopicPartition(described.Name, partition.Index));
+                if (!matchesBroker || !matchesIndex)
+                    continue;
+
+                var name = new TopicPartition(described.Name, partition.Index);
+                if (command.Has(_broker) && partition.Leader < 0)
+                    throw new ToolException(
+                        $"Cannot search {name}, because it has no leader. "
+                            + "Start its brokers, or search the available topics with --topic."
+                    );
+                partitions.Add(name);
             }
         }
 
         return partitions;
     }
+
+    /// <summary>
+    /// An offline partition counts for each of its replicas, so that the search fails instead of finding nothing.
+    /// </summary>
+    private static bool IsOnBroker(PartitionDescription partition, int broker) =>
+        partition.Leader >= 0 ? partition.Leader == broker : partition.Replicas.Contains(broker);
 }
