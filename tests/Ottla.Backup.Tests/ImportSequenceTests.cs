@@ -189,7 +189,10 @@ public sealed class ImportSequenceTests
         var producer = await cluster.BeginTransaction("app");
         await producer.SendOffsets(At("input", 2), new("app"));
         var timeouts = _store.Config("default.api.timeout.ms=5000", "request.timeout.ms=5000");
-        Assert.Contains("group app (UNSTABLE_OFFSET_COMMIT)", await _store.Backup(cluster, timeouts));
+        // There is no previous backup whose offsets could stand in, so this one is partial.
+        var partial = await _store.TryBackup(cluster, timeouts);
+        Assert.Equal(1, partial.Status);
+        Assert.Contains("group app: UNSTABLE_OFFSET_COMMIT", partial.Out + partial.Error);
         await producer.CommitTransaction();
         Assert.Contains("1 group,", await _store.Backup(cluster));
 
