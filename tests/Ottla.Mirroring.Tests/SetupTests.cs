@@ -285,8 +285,9 @@ public sealed class SetupTests
 
         await pair.Send(MirrorAction.Promote, isForced: true);
         Assert.Equal(":.eu:other=1 draft=3", await Live());
-        Assert.Equal(100_004, await Register(pair.Destination, "own", "float"));
-        Assert.Equal(100_002, await Register(pair.Destination, ":.eu:own", "float"));
+        // The placeholder has taken the ID after the 100,000 that the source may have used.
+        Assert.Equal(100_005, await Register(pair.Destination, "own", "float"));
+        Assert.Equal(100_003, await Register(pair.Destination, ":.eu:own", "float"));
 
         Task<string> Live() =>
             destination.Get(
