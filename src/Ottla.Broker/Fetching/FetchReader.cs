@@ -43,9 +43,6 @@ namespace Ottla.Broker.Fetching;
 /// </item>
 /// </list>
 /// <para>
-/// A result is urgent if it ends the wait even without records, as most errors and a diverging epoch do.
-/// </para>
-/// <para>
 /// Besides consumers and followers, a fetch can be a repair: another broker reads records to replace damaged ones in
 /// its own replica. Followers and repairs also get a <see cref="TombstoneRemovalNotice"/>, a tagged field that reports
 /// where compaction may have removed tombstones and transaction markers.
@@ -81,12 +78,8 @@ internal sealed class FetchReader(
     /// <summary>One result per entry of the plan, at the same index.</summary>
     private PartitionResult[] _results = ArrayPool<PartitionResult>.Shared.Rent(plan.Entries.Count);
     private int _resultCount = plan.Entries.Count;
-    private long _recordBytes;
-    private int _partitionsWithRecordsCount;
+    private FetchTotals _totals;
     private int _awaitingIsrCount;
-
-    /// <summary>The number of urgent results.</summary>
-    private int _urgentCount;
 
     /// <summary>
     /// Whether the fetch has anything to wait for. False if all its partitions are unknown or unauthorized. It matters
@@ -105,8 +98,8 @@ internal sealed class FetchReader(
     /// <summary>The files of all logs. If it is null, a response may keep any number of them open.</summary>
     public FileCache? OpenFiles { get; init; }
 
-    /// <summary>Whether the fetch has enough bytes, or a result that the client needs immediately.</summary>
-    public bool IsReadyToRespond => _urgentCount > 0 || _recordBytes >= BytesToComplete || IsFull;
+    /// <inheritdoc cref="FetchTotals.IsComplete"/>
+    public bool IsReadyToRespond => _totals.IsComplete(BytesToComplete) || IsFull;
 
     /// <summary>
     /// Whether no further partition may add records. Each one keeps a file open until the response is sent, so a few wide
@@ -116,12 +109,12 @@ internal sealed class FetchReader(
     {
         get
         {
-            if (plan.Session is not null && _partitionsWithRecordsCount >= PartitionsWithRecordsMax)
+            if (plan.Session is not null && _totals.PartitionsWithRecords >= PartitionsWithRecordsMax)
                 return true;
-            if (OpenFiles is null || _partitionsWithRecordsCount == 0)
+            if (OpenFiles is null || _totals.PartitionsWithRecords == 0)
                 return false;
 
-            var hasItsShare = _partitionsWithRecordsCount >= OpenFiles.LeasesPerReaderMax;
+            var hasItsShare = _totals.PartitionsWithRecords >= OpenFiles.LeasesPerReaderMax;
             return hasItsShare || (!source.IsFollower && OpenFiles.IsOverLimit);
         }
     }
@@ -132,7 +125,7 @@ internal sealed class FetchReader(
     /// </summary>
     private int BytesToComplete => RemoteWaitMs > 0 ? 1 : bytesMin;
 
-    public bool HasRecords => _recordBytes > 0;
+    public bool HasRecords => _totals.RecordBytes > 0;
 
     public FetchSource Source => source;
 
@@ -141,6 +134,11 @@ internal sealed class FetchReader(
 
     /// <summary>How long to wait at least, because records are being loaded from remote storage; otherwise 0.</summary>
     public int RemoteWaitMs { get; private set; }
+
+    /// <summary>
+    /// How long the replication throttle withholds records from this follower, as of the latest read; otherwise 0.
+    /// </summary>
+    public long ThrottleMs { get; private set; }
 
     private Span<PartitionResult> Results => _results.AsSpan(0, _resultCount);
 
@@ -339,26 +337,15 @@ internal sealed class FetchReader(
     {
         ref var result = ref _results[index];
         var entry = plan.Entries[index];
-
-        // Remove the previous result from the totals.
-        _recordBytes -= result.Bytes;
-        if (result.Bytes > 0)
-            _partitionsWithRecordsCount--;
-        if (result.IsUrgent)
-            _urgentCount--;
+        _totals.Remove(result);
         result.Response?.Records.Source?.Dispose();
 
         var updated = ReadPartition(entry, previous: result);
         if (updated.Response is not null)
             updated.Response.PartitionIndex = entry.Key.Partition;
 
-        // Add the new result to the totals.
         HasPartitionsToWaitFor |= updated.Partition is not null || updated.IsUrgent;
-        _recordBytes += updated.Bytes;
-        if (updated.Bytes > 0)
-            _partitionsWithRecordsCount++;
-        if (updated.IsUrgent)
-            _urgentCount++;
+        _totals.Add(updated);
         result = updated;
     }
 
@@ -381,7 +368,7 @@ internal sealed class FetchReader(
             Partition = partition,
             Response = previous.IsUrgent ? null : previous.Response,
         };
-        ReadHostedPartition(ref updated, entry, partition, isFirstRead: !previous.WasRead);
+        ReadHostedPartition(ref updated, entry, partition, previous);
         return updated;
     }
 
@@ -402,9 +389,10 @@ internal sealed class FetchReader(
         ref PartitionResult updated,
         FetchEntry entry,
         Partition partition,
-        bool isFirstRead
+        in PartitionResult previous
     )
     {
+        var isFirstRead = !previous.WasRead;
         if (usesTopicIds)
             entry.ResolvedTopicName = partition.Topic.Name;
         // Capture the state before reading, so that a concurrent append shows as a change.
@@ -416,13 +404,7 @@ internal sealed class FetchReader(
             FetchSessionCheck.CheckUnchanged(entry, partition, source);
         if (!isSkipped)
         {
-            updated.Response = BuildPartitionResponse(
-                entry,
-                partition,
-                updated.ObservedState,
-                isFirstRead,
-                updated.Response
-            );
+            updated.Response = BuildPartitionResponse(entry, partition, previous, ref updated);
             if (updated.Response.ErrorCode != ErrorCode.None && partition.IsDeleted)
                 updated.Response = ErrorResponse(GetDeletedPartitionError(entry));
             // The read can itself advance the high watermark, by recording a follower's fetch. That must not show
@@ -531,9 +513,8 @@ internal sealed class FetchReader(
     private FetchResponse.PartitionData BuildPartitionResponse(
         FetchEntry entry,
         Partition partition,
-        in ObservedPartitionState stateBeforeRead,
-        bool isFirstRead,
-        FetchResponse.PartitionData? reusable
+        in PartitionResult previous,
+        ref PartitionResult updated
     )
     {
         var refusal = CheckMayServe(entry, partition);
@@ -544,7 +525,7 @@ internal sealed class FetchReader(
         if (source.IsFollower && WouldDiscardRetainedRecords(entry, log))
             return ErrorResponse(ErrorCode.KafkaStorageError);
 
-        var response = reusable ?? Arena.Take<FetchResponse.PartitionData>();
+        var response = updated.Response ?? Arena.Take<FetchResponse.PartitionData>();
         response.AbortedTransactions = source.Isolation == FetchIsolation.Committed ? [] : null;
         response.Records = Records.Empty;
         response.UnknownTags = null;
@@ -557,7 +538,7 @@ internal sealed class FetchReader(
         var diverges = response.HasDivergingEpoch;
         if (!diverges)
         {
-            var offsetError = AcceptFetchOffset(entry, partition, log, isFirstRead);
+            var offsetError = AcceptFetchOffset(entry, partition, log, isFirstRead: !previous.WasRead);
             if (offsetError != ErrorCode.None)
                 return ErrorResponse(offsetError);
         }
@@ -585,7 +566,9 @@ internal sealed class FetchReader(
             return response;
         }
 
-        return ReadRecordsIfAny(entry, partition, log, response, stateBeforeRead, highWatermark, lastStableOffset);
+        var readableEnd = source.ReadableEndOf(log, highWatermark, lastStableOffset);
+        var read = new PartitionRead(partition, log, readableEnd, highWatermark, lastStableOffset);
+        return ReadRecordsIfAny(entry, read, response, previous, ref updated);
     }
 
     /// <summary>Checks that the fetch offset is within the log, and records it as a follower's progress.</summary>
@@ -614,45 +597,61 @@ internal sealed class FetchReader(
     /// </summary>
     private FetchResponse.PartitionData ReadRecordsIfAny(
         FetchEntry entry,
-        Partition partition,
-        PartitionLog log,
+        in PartitionRead read,
         FetchResponse.PartitionData response,
-        in ObservedPartitionState stateBeforeRead,
-        HighWatermark highWatermark,
-        LastStableOffset lastStableOffset
+        in PartitionResult previous,
+        ref PartitionResult updated
     )
     {
         // Track the read position for the page cache. A follower at or above the high watermark does not count: those
         // records stay cached anyway, and it does not read them twice.
-        if (!source.IsFollower || entry.FetchOffset < highWatermark.Value)
-            partition.PageCache.NoteRead(entry.FetchOffset);
-        var readableEnd = source.ReadableEndOf(log, highWatermark, lastStableOffset);
-        if (entry.FetchOffset >= readableEnd)
+        if (!source.IsFollower || entry.FetchOffset < read.HighWatermark.Value)
+            read.Partition.PageCache.NoteRead(entry.FetchOffset);
+        if (entry.FetchOffset >= read.ReadableEnd)
         {
             // The client has everything. Remember this state, so that later fetches of its session can skip the
             // partition. A consumer with a rack is never skipped: its preferred replica can change when a follower
             // catches up, which wakes no fetch.
             if (source.Rack.Length == 0)
-                entry.StateWhenUpToDate = stateBeforeRead with { HighWatermark = response.HighWatermark };
+                entry.StateWhenUpToDate = updated.ObservedState with { HighWatermark = response.HighWatermark };
             return response;
         }
 
         if (IsFull)
             return response;
-        if (source.IsFollower && finder.LeaderThrottle.GetThrottleMs(partition, finder.Self, source.Replica) > 0)
-            return response;
 
-        var read = new PartitionRead(partition, log, readableEnd, highWatermark, lastStableOffset);
-        var recordReader = new PartitionRecordReader(source, finder, _recordBytes);
-        var remainingBytes = (int)Math.Max(0, bytesMax - _recordBytes);
-        response = recordReader.ReadRecords(
-            read,
-            entry.FetchOffset,
-            Math.Min(entry.MaxBytes, remainingBytes),
-            response
-        );
+        var remainingBytes = (int)Math.Max(0, bytesMax - _totals.RecordBytes);
+        var maxBytes = Math.Min(entry.MaxBytes, remainingBytes);
+        if (IsThrottled(read.Partition))
+        {
+            // The throttle has already counted the records of an earlier read of this fetch, so those are still sent.
+            if (previous.Bytes == 0)
+                return response;
+            maxBytes = Math.Min(maxBytes, previous.Bytes);
+        }
+
+        var atLeastOneBatch = _totals.RecordBytes == 0 || previous.IsFirstWithRecords;
+        var recordReader = new PartitionRecordReader(source, _totals.RecordBytes, atLeastOneBatch);
+        response = recordReader.ReadRecords(read, entry.FetchOffset, maxBytes, response);
         RemoteWaitMs = recordReader.RemoteWaitMs ?? RemoteWaitMs;
+        updated.IsCutShort = recordReader.IsCutShort;
+        updated.IsFirstWithRecords = atLeastOneBatch && response.Records.Length > 0;
+
+        var addedBytes = response.Records.Length - previous.Bytes;
+        if (source.IsFollower && addedBytes > 0)
+            finder.LeaderThrottle.Record(read.Partition, finder.Self, addedBytes);
         return response;
+    }
+
+    /// <summary>Also updates <see cref="ThrottleMs"/>. All throttled partitions share one budget.</summary>
+    private bool IsThrottled(Partition partition)
+    {
+        if (!source.IsFollower)
+            return false;
+        var throttleMs = finder.LeaderThrottle.GetThrottleMs(partition, finder.Self, source.Replica);
+        if (throttleMs > 0)
+            ThrottleMs = throttleMs;
+        return throttleMs > 0;
     }
 
     private ErrorCode CheckMayServe(FetchEntry entry, Partition partition)
@@ -707,24 +706,5 @@ internal sealed class FetchReader(
         response.DivergingEpoch.Epoch = epoch.Value;
         response.DivergingEpoch.EndOffset = end.Value;
         return ErrorCode.None;
-    }
-
-    /// <summary>The result of reading one partition, and the partition's state at that time.</summary>
-    private struct PartitionResult
-    {
-        /// <summary>False before the first read of this request.</summary>
-        public bool WasRead;
-
-        /// <summary>Null if the partition is not hosted here, or the client may not read it.</summary>
-        public Partition? Partition;
-        public ObservedPartitionState ObservedState;
-
-        /// <summary>Null if the read was skipped, because the partition is unchanged.</summary>
-        public FetchResponse.PartitionData? Response;
-
-        /// <summary>The size of the records. It is kept while they are released.</summary>
-        public int Bytes;
-        public bool IsUrgent;
-        public bool AreRecordsReleased;
     }
 }

@@ -31,7 +31,8 @@ internal readonly record struct PartitionRead(
 /// The response owns the records that are added.
 /// </remarks>
 /// <param name="responseBytes">The size of the records that the response has for other partitions.</param>
-internal struct PartitionRecordReader(FetchSource source, PartitionFinder finder, long responseBytes)
+/// <param name="atLeastOneBatch">Whether the first batch is added even if it exceeds the size limit.</param>
+internal struct PartitionRecordReader(FetchSource source, long responseBytes, bool atLeastOneBatch)
 {
     /// <summary>The number of records at the end of a log that are assumed to be in the page cache.</summary>
     private const int CachedTailRecords = 10_000;
@@ -51,6 +52,12 @@ internal struct PartitionRecordReader(FetchSource source, PartitionFinder finder
     /// How long the fetch should wait for records that are being loaded from remote storage, if any are.
     /// </summary>
     public int? RemoteWaitMs { get; private set; }
+
+    /// <summary>
+    /// Whether the read stopped at the size limit, possibly without any records, or at the end of a closed segment.
+    /// Waiting cannot make such a read larger.
+    /// </summary>
+    public bool IsCutShort { get; private set; }
 
     /// <summary>Returns the response with any records, or an error in its place.</summary>
     public FetchResponse.PartitionData ReadRecords(
@@ -121,7 +128,6 @@ internal struct PartitionRecordReader(FetchSource source, PartitionFinder finder
     )
     {
         var (partition, log) = (read.Partition, read.Log);
-        var atLeastOneBatch = responseBytes == 0;
 
         // Repeats only to skip a range of remote storage that compaction has emptied.
         while (true)
@@ -159,6 +165,7 @@ internal struct PartitionRecordReader(FetchSource source, PartitionFinder finder
 
             if (slice.Error != ErrorCode.None)
                 return ErrorResponse(slice.Error);
+            IsCutShort = HasStoppedEarly(slice, read);
             if (slice.Outcome == ReadOutcome.Gap && source.IsFollower)
             {
                 if (TryAddNotice(response, partition, log, from, removalVersion))
@@ -182,10 +189,19 @@ internal struct PartitionRecordReader(FetchSource source, PartitionFinder finder
             // read tracker.
             (range.Owner, range.Reads) = (partition, partition.Directory?.Reads);
             if (source.IsFollower)
-                RecordBytesSentToFollower(partition, range.Length);
+                partition.Leader.RecordBytesSent(source.Replica.Value, range.Length);
             SetRecords(response, range, transactions);
             return response;
         }
+    }
+
+    private static bool HasStoppedEarly(in LogSlice slice, in PartitionRead read)
+    {
+        if (slice.Outcome != ReadOutcome.Records)
+            return slice.Outcome == ReadOutcome.NothingYet;
+
+        var endsClosedSegment = slice.NextOffset == read.Log.ActiveSegmentBaseOffset;
+        return slice.NextOffset < read.ReadableEnd || endsClosedSegment;
     }
 
     /// <summary>
@@ -218,12 +234,6 @@ internal struct PartitionRecordReader(FetchSource source, PartitionFinder finder
         // This notice replaces the one that was added before the read, unless it has nothing to report.
         response.UnknownTags = notice.Value.Write() ?? response.UnknownTags;
         return true;
-    }
-
-    private readonly void RecordBytesSentToFollower(Partition partition, int bytes)
-    {
-        finder.LeaderThrottle.Record(partition, finder.Self, bytes);
-        partition.Leader.RecordBytesSent(source.Replica.Value, bytes);
     }
 
     private readonly bool MustAvoidDisk(DiskActivity? diskReads, in PartitionRead read, Offset from)
@@ -265,6 +275,8 @@ internal struct PartitionRecordReader(FetchSource source, PartitionFinder finder
         var slice = remote.Read(log, isResponseFull ? request with { MaxBytes = 0 } : request);
         if (slice.IsPending)
             RemoteWaitMs = remote.FetchMaxWaitMs;
+        // All remote segments are closed.
+        IsCutShort = slice.Records is not null || slice.IsNextBatchTooLarge;
         if (slice.Records is not null)
         {
             SetRecords(response, slice.Records, slice.Aborted);

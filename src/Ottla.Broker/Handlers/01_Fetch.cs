@@ -26,8 +26,9 @@ namespace Ottla.Broker.Handlers;
 /// </para>
 /// <para>
 /// A fetch that finds less than `MinBytes` waits until it has enough, `MaxWaitMs` elapses, the client disconnects or
-/// the node stops. An unknown partition does not end the wait for the others. If records must first be loaded from
-/// remote storage, the timeout is at least `remote.fetch.max.wait.ms`.
+/// the node stops. A backlog is served at once (<see cref="FetchTotals.IsComplete"/>). An unknown partition does not end
+/// the wait for the others. If records must first be loaded from remote storage, the timeout is at least
+/// `remote.fetch.max.wait.ms`. A throttled follower waits only until the throttle allows more.
 /// </para>
 /// <para>
 /// A fetch with a replica ID comes from a follower: it reads up to the log end offset, and its fetch offset reports its
@@ -160,6 +161,8 @@ internal sealed class Fetch(
                 // Shorten the wait, so that the follower gets the new high watermark soon even if no records arrive.
                 if (reader.HasNewHighWatermark)
                     waiter.ShortenTimeoutTo(_highWatermarkLinger);
+                if (reader.ThrottleMs > 0)
+                    waiter.ShortenTimeoutTo(TimeSpan.FromMilliseconds(ReplicationThrottle.PauseMs(reader.ThrottleMs)));
                 // Records are available but below MinBytes, so the further wait is this leader's delay, not the
                 // follower's.
                 if (reader.HasRecords)

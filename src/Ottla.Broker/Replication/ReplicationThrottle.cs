@@ -19,6 +19,21 @@ internal sealed class ReplicationThrottle(
     Func<TopicPolicy, ThrottledReplicas> throttledReplicasOf
 )
 {
+    /// <summary>
+    /// Keeps a throttled follower from polling in a tight loop. The budget saves up a second's worth, so this does not
+    /// lower the rate.
+    /// </summary>
+    private const int PauseMsMin = 20;
+
+    /// <summary>
+    /// A throttle can stop applying at any time, for example when the replica joins the ISR, and clients then wait for
+    /// that replica.
+    /// </summary>
+    private const int PauseMsMax = 500;
+
+    /// <summary>How long to wait before a throttled partition is checked again.</summary>
+    public static long PauseMs(long throttleMs) => Math.Clamp(throttleMs, PauseMsMin, PauseMsMax);
+
     /// <summary>Counts replicated bytes against the rate, if the replica is throttled.</summary>
     /// <param name="partition">The replicated partition.</param>
     /// <param name="owner">The broker to look up in the list: this node, as leader or as follower.</param>

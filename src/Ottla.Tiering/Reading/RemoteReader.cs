@@ -47,6 +47,9 @@ public readonly record struct RemoteSlice(
 {
     /// <summary>What the read has found. After a gap, the records that follow it can still be pending.</summary>
     internal ReadOutcome Outcome { get; init; }
+
+    /// <summary>Whether there are no records only because the first batch exceeds the size limit.</summary>
+    internal bool IsNextBatchTooLarge { get; init; }
 }
 
 /// <summary>Reads one partition's remote segments. Thread-safe.</summary>
@@ -267,7 +270,7 @@ internal sealed class RemoteReader
         var startPosition = firstIndex == 0 ? 0 : batches[firstIndex - 1].EndPosition;
         var endIndexExclusive = IndexAfterLastBatchToReturn(batches, firstIndex, startPosition, part, request);
         if (endIndexExclusive <= firstIndex)
-            return NothingYet(part.From);
+            return NothingYet(part.From) with { IsNextBatchTooLarge = true };
 
         var last = batches[endIndexExclusive - 1];
         var length = last.EndPosition - startPosition;

@@ -287,6 +287,35 @@ public sealed class FollowerStateMachineTests
         Assert.Equal("0@4", FetchOffsetsOf(machine.BuildNextFetch(1_000)!));
     }
 
+    [Theory]
+    [InlineData(0, 5_000)]
+    [InlineData(1, 20)]
+    [InlineData(300, 300)]
+    [InlineData(11_000, 500)]
+    public void A_fetch_of_idle_partitions_ends_when_a_throttled_partition_is_due(long throttleMs, int waitMs)
+    {
+        var machine = new FollowerStateMachine(new(1), () => new(101), new() { WaitMaxMs = 5_000 })
+        {
+            ThrottledForMs = key => key == Key(0) ? throttleMs : 0,
+        };
+        machine.Follow(Key(0), Epoch, new(new(4), Epoch, Offset.Zero, Offset.Zero));
+        machine.Follow(Key(1), Epoch, new(new(4), Epoch, Offset.Zero, Offset.Zero));
+
+        Assert.Equal(waitMs, machine.BuildNextFetch(nowMs: 1_000)!.MaxWaitMs);
+    }
+
+    [Fact]
+    public void A_fetch_of_idle_partitions_ends_when_a_backoff_ends()
+    {
+        var machine = new FollowerStateMachine(new(1), () => new(101), new() { WaitMaxMs = 5_000, BackoffMs = 1_000 });
+        machine.Follow(Key(0), Epoch, new(new(4), Epoch, Offset.Zero, Offset.Zero));
+        machine.Follow(Key(1), Epoch, new(new(4), Epoch, Offset.Zero, Offset.Zero));
+        machine.BuildNextFetch(0);
+        machine.HandleFetchResponse(Response(7, Failed(0, ErrorCode.CorruptMessage)), 0, commands: []);
+
+        Assert.Equal(1_000, machine.BuildNextFetch(0)!.MaxWaitMs);
+    }
+
     [Fact]
     public void A_throttle_does_not_end_the_suspension_of_a_partition()
     {

@@ -43,16 +43,10 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
     private const long UntilResumed = long.MaxValue;
 
     /// <summary>
-    /// The maximum wait of a fetch while a partition is suspended (<see cref="Suspend"/>). It is short, so that the
-    /// next fetch can soon include that partition again.
+    /// The wait of a fetch while a partition is suspended (<see cref="Suspend"/>) or nearly due. It is short, so that
+    /// the next fetch can soon include that partition again.
     /// </summary>
-    private const int SuspendedWaitMs = 20;
-
-    /// <summary>
-    /// How often a throttled partition is checked again. Its throttle can stop applying at any time, for example when
-    /// this replica joins the ISR, and clients then wait for it.
-    /// </summary>
-    private const int ThrottleRecheckMs = 500;
+    private const int ShortWaitMs = 20;
 
     private readonly Dictionary<FollowKey, FollowedPartition> _followed = [];
 
@@ -131,7 +125,6 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
         var isFullFetch = _sessionEpoch == InitialSessionEpoch;
         var request = new FetchRequest
         {
-            MaxWaitMs = _suspendedCount > 0 ? Math.Min(SuspendedWaitMs, limits.WaitMaxMs) : limits.WaitMaxMs,
             MinBytes = limits.BytesMin,
             MaxBytes = limits.ResponseBytesMax,
             SessionId = _sessionId,
@@ -150,7 +143,17 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
             return null;
         if (HasPartitionsToForget)
             AddForgottenPartitions(request);
+        request.MaxWaitMs = WaitMsFrom(nowMs);
         return request;
+    }
+
+    /// <summary>
+    /// A fetch of idle partitions must end when a delayed partition is due, because only the next fetch can include it.
+    /// </summary>
+    private int WaitMsFrom(long nowMs)
+    {
+        var untilDueMs = _suspendedCount > 0 ? 0 : NextDueMs - nowMs;
+        return (int)Math.Min(limits.WaitMaxMs, Math.Max(ShortWaitMs, untilDueMs));
     }
 
     /// <summary>When the first delayed partition is due, or <see cref="long.MaxValue"/> if there is none.</summary>
@@ -426,7 +429,7 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
         {
             var throttleMs = ThrottledForMs?.Invoke(partition.Key) ?? 0;
             if (throttleMs > 0)
-                partition.DelayUntil(nowMs + Math.Min(throttleMs, ThrottleRecheckMs));
+                partition.DelayUntil(nowMs + ReplicationThrottle.PauseMs(throttleMs));
         }
 
         if (partition.MayFetch(nowMs))
