@@ -152,7 +152,7 @@ internal sealed class Produce(
             foreach (var (batch, coordinatorCheck) in batches)
             {
                 if (coordinatorCheck is { Error: not ErrorCode.None })
-                    CompleteBatch(call, batch, PartitionAppend.Refused(coordinatorCheck.Error), appended: default);
+                    RefuseUnverified(call, batch, coordinatorCheck);
                 else
                     Append(call, batch, coordinatorCheck?.Verification, turn: null);
             }
@@ -163,6 +163,14 @@ internal sealed class Produce(
             await SwitchToDiskThreadIfAnyIsSlow(batches).ConfigureAwait(false);
             coordinatorChecks.ForEach(static coordinatorCheck => coordinatorCheck.EndVerification());
         }
+    }
+
+    private void RefuseUnverified(ProduceCall call, in AdmittedBatch batch, TransactionGate.BatchVerification check)
+    {
+        if (check.Error.IsRetriable())
+            batch.Partition.RememberRefusal(batch.Prepared.BatchToAppend.Header, check.Error, check.ErrorMessage);
+        CompleteBatch(call, batch, PartitionAppend.Refused(check.Error), appended: default);
+        batch.Result.ErrorMessage = check.ErrorMessage ?? batch.Result.ErrorMessage;
     }
 
     private List<BatchToVerify> AdmitTransactional(ProduceCall call)

@@ -1,6 +1,7 @@
 using Ottla.Broker.Net;
 using Ottla.Broker.Replication;
 using Ottla.Broker.SchemaRegistry;
+using Ottla.Protocol.Batches;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
@@ -166,6 +167,8 @@ internal sealed class ProduceValidated(
         {
             rejection.ErrorCode = ErrorCode.NotEnoughReplicas;
             rejection.ErrorMessage = registryError;
+            if (BatchHeader.TryRead(failure.Data.Records.Memory.Span, out var header))
+                failure.Hosted.Find(failure.Data.Index)?.RememberRefusal(header, rejection.ErrorCode, registryError);
         }
         else
         {

@@ -62,7 +62,7 @@ internal readonly struct BatchAdmission
                 _hostedTopic!.Policy,
                 time.GetUtcNow().ToUnixTimeMilliseconds()
             );
-            refusal = CheckBatch(partition!, prepared);
+            refusal = CheckBatch(partition!, prepared, data.Records.Memory.Span);
         }
 
         var result = refusal ?? _context.Arena.Take<PartitionResponse>();
@@ -133,15 +133,27 @@ internal readonly struct BatchAdmission
     /// Returns the error result if the batch is invalid, otherwise null. A failed validation also counts in the topic's
     /// metrics.
     /// </summary>
-    private PartitionResponse? CheckBatch(Partition partition, in PreparedBatch prepared)
+    private PartitionResponse? CheckBatch(Partition partition, in PreparedBatch prepared, ReadOnlySpan<byte> bytes)
     {
         if (!prepared.Validation.IsValid)
         {
             partition.Topic.Traffic.RecordInvalidBatch(prepared.Validation);
+            if (prepared.Validation.Error == ErrorCode.CorruptMessage)
+                RememberCorruptBatch(partition, bytes);
             return ProduceResults.OfInvalidBatch(partition, prepared.Validation);
         }
 
         var lacksTransactionalId = prepared.BatchToAppend.Header.IsTransactional && _request.TransactionalId is null;
         return lacksTransactionalId ? ProduceResults.Error(ErrorCode.TransactionalIdAuthorizationFailed) : null;
+    }
+
+    /// <summary>
+    /// The Java producer retries CORRUPT_MESSAGE. Other producers do not, so the intact batches that follow get another
+    /// error. If the header itself is wrong, the entry matches no batch or soon expires.
+    /// </summary>
+    private static void RememberCorruptBatch(Partition partition, ReadOnlySpan<byte> bytes)
+    {
+        if (BatchHeader.TryRead(bytes, out var header))
+            partition.RememberRefusal(header, ErrorCode.NotEnoughReplicas, "That batch was corrupt.");
     }
 }

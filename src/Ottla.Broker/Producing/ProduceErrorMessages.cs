@@ -18,6 +18,10 @@ internal static class ProduceErrorMessages
             return "The partition has never held a record, so it expects sequence 0";
 
         var header = batch.Header;
+        var followsRefusedBatch = batch.Error == batch.RefusalBefore;
+        if (followsRefusedBatch && partition.RefusalReasonOf(header.ProducerId) is { } reason)
+            return $"An earlier batch of this producer must be retried first. {reason}";
+
         return batch.Error switch
         {
             ErrorCode.RecordListTooLarge when partition.Log is { } log =>

@@ -4,6 +4,7 @@ using Ottla.Log.Directories;
 using Ottla.Log.Handles;
 using Ottla.Log.Truncation;
 using Ottla.Metadata.Image;
+using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Loops;
 using Ottla.Tiering;
@@ -281,7 +282,10 @@ internal sealed class Partition : IRangeOwner
         if (Hosted is not { } hosted)
         {
             var leaderError = CheckLeader(LeaderEpoch.None);
-            return PartitionAppend.Refused(leaderError != ErrorCode.None ? leaderError : ErrorCode.KafkaStorageError);
+            return RefuseAndRemember(
+                batches,
+                leaderError != ErrorCode.None ? leaderError : ErrorCode.KafkaStorageError
+            );
         }
 
         if (RefuseIfNotLeader(batches) is { } notLeader)
@@ -300,7 +304,7 @@ internal sealed class Partition : IRangeOwner
             if (refusal != ErrorCode.None)
                 return RefuseAndRemember(batches, refusal);
             if (leadership.Log is not { } log)
-                return PartitionAppend.Refused(ErrorCode.KafkaStorageError);
+                return RefuseAndRemember(batches, ErrorCode.KafkaStorageError);
             if (!Topic.Policy.Accepts(origin))
                 return PartitionAppend.Refused(ErrorCode.PolicyViolation);
             if (wantsAllReplicas && Leader.IsUnderMinIsr)
@@ -380,6 +384,16 @@ internal sealed class Partition : IRangeOwner
         var refusal = CheckLeader(LeaderEpoch.None);
         return refusal != ErrorCode.None ? RefuseAndRemember(batches, refusal) : null;
     }
+
+    /// <summary>
+    /// Must be called for a batch that gets a retriable error without reaching <see cref="Append"/>, so that its
+    /// producer's later batches cannot overtake it. Those get the same error and reason.
+    /// </summary>
+    public void RememberRefusal(in BatchHeader header, ErrorCode error, string? reason) =>
+        LazyInitializer.EnsureInitialized(ref _refusedBatches).RecordRefusal(header, error, reason, _context.NowMs);
+
+    /// <inheritdoc cref="RefusedBatches.ReasonOf"/>
+    public string? RefusalReasonOf(ProducerId producer) => _refusedBatches?.ReasonOf(producer);
 
     /// <summary>
     /// Returns the end offset of a leader epoch. The requester may truncate to it, so the epoch checkpoint is first

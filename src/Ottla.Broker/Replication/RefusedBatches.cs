@@ -1,11 +1,13 @@
 using Ottla.Log;
+using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Broker.Replication;
 
 /// <summary>
 /// Remembers, for one partition, each idempotent producer's first batch that was refused for a transient reason, such
-/// as a full disk, too few replicas, or not being leader yet. The entry lasts until the batch is retried or expires.
+/// as a full disk, too few replicas, a missing transaction coordinator, or not being leader yet. The entry lasts until
+/// the batch is retried or expires.
 /// </summary>
 /// <remarks>
 /// <para>
@@ -70,7 +72,7 @@ internal sealed class RefusedBatches
         foreach (ref var batch in batches)
             batch = batch with
             {
-                RefusalBefore = GetEarlierRefusal(batch, nowMs),
+                RefusalBefore = GetEarlierRefusal(batch.Header, nowMs),
                 IsOldestRetry = IsRetryOfFirstRefusal(batch),
             };
     }
@@ -85,8 +87,23 @@ internal sealed class RefusedBatches
             RecordResult(batch, commonError == ErrorCode.None ? batch.Error : commonError, nowMs);
     }
 
+    /// <summary>Records the refusal of a batch that has not reached the log.</summary>
+    /// <param name="reason">The error message, which the producer's later batches get too.</param>
+    public void RecordRefusal(in BatchHeader header, ErrorCode error, string? reason, long nowMs)
+    {
+        using var locked = _gate.EnterScope();
+        RecordResult(new PendingBatch(Memory<byte>.Empty, header), error, nowMs, reason);
+    }
+
+    /// <summary>Returns the error message of the producer's first refused batch, if it was recorded.</summary>
+    public string? ReasonOf(ProducerId producer)
+    {
+        using var locked = _gate.EnterScope();
+        return _firstRefusalByProducer.GetValueOrDefault(producer).Reason;
+    }
+
     /// <summary>The caller must hold the lock.</summary>
-    private void RecordResult(in PendingBatch batch, ErrorCode error, long nowMs)
+    private void RecordResult(in PendingBatch batch, ErrorCode error, long nowMs, string? reason = null)
     {
         ref readonly var header = ref batch.Header;
         var isIdempotent = header.HasProducerId && header.BaseSequence >= 0;
@@ -94,22 +111,20 @@ internal sealed class RefusedBatches
             return;
 
         // Only a producer's first refusal is remembered.
-        var followsRefusedBatch = error != ErrorCode.None && GetEarlierRefusal(batch, nowMs) != ErrorCode.None;
+        var followsRefusedBatch = error != ErrorCode.None && GetEarlierRefusal(header, nowMs) != ErrorCode.None;
         if (followsRefusedBatch)
             return;
 
         // This batch's result supersedes the producer's entry. A transient refusal adds a new one below.
         _firstRefusalByProducer.Remove(header.ProducerId);
-        var isTransient =
-            error is ErrorCode.KafkaStorageError or ErrorCode.NotEnoughReplicas or ErrorCode.NotLeaderOrFollower
-            || batch.MayLackPredecessor;
+        var isTransient = error.IsRetriable() || batch.MayLackPredecessor;
         if (!isTransient)
             return;
         if (!TryMakeRoomFor(batch, nowMs))
             return;
 
         _latestExpiryMs = nowMs + RetentionMs;
-        var refusal = new Refusal(header.ProducerEpoch, header.BaseSequence, error, _latestExpiryMs);
+        var refusal = new Refusal(header.ProducerEpoch, header.BaseSequence, error, reason, _latestExpiryMs);
         _firstRefusalByProducer.Add(header.ProducerId, refusal);
     }
 
@@ -143,13 +158,19 @@ internal sealed class RefusedBatches
     /// Returns the error with which an earlier batch of the same producer was refused, or None if there is no such
     /// unexpired entry.
     /// </summary>
-    private ErrorCode GetEarlierRefusal(in PendingBatch batch, long nowMs)
+    private ErrorCode GetEarlierRefusal(in BatchHeader header, long nowMs)
     {
-        if (!_firstRefusalByProducer.TryGetValue(batch.Header.ProducerId, out var first))
+        if (!_firstRefusalByProducer.TryGetValue(header.ProducerId, out var first))
             return ErrorCode.None;
-        var isLaterBatch = first.Epoch == batch.Header.ProducerEpoch && first.Sequence < batch.Header.BaseSequence;
+        var isLaterBatch = first.Epoch == header.ProducerEpoch && first.Sequence < header.BaseSequence;
         return isLaterBatch && nowMs < first.ExpiresAtMs ? first.Error : ErrorCode.None;
     }
 
-    private readonly record struct Refusal(short Epoch, int Sequence, ErrorCode Error, long ExpiresAtMs);
+    private readonly record struct Refusal(
+        short Epoch,
+        int Sequence,
+        ErrorCode Error,
+        string? Reason,
+        long ExpiresAtMs
+    );
 }

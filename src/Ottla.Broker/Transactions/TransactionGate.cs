@@ -1,6 +1,7 @@
 using Ottla.Broker.Coordination.Transactions;
 using Ottla.Broker.Replication;
 using Ottla.Log;
+using Ottla.Network.Services;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
 
@@ -43,6 +44,9 @@ internal sealed class TransactionGate(TransactionVerifier verifier, Func<bool> i
 
         /// <summary>NONE if the batch may be appended with <see cref="Verification"/>.</summary>
         public ErrorCode Error { get; set; }
+
+        /// <summary>Names the coordinator's error if the producer gets another code in its place.</summary>
+        public string? ErrorMessage { get; set; }
 
         /// <summary>
         /// The token to pass to the append, like Kafka's verification guard. Null if the transaction is already open in
@@ -138,6 +142,11 @@ internal sealed class TransactionGate(TransactionVerifier verifier, Func<bool> i
         );
         var response = await verifier.VerifyOrAdd(request, addsPartitions, cancellation).ConfigureAwait(false);
         foreach (var batch in unverified)
-            batch.Error = TransactionVerifier.ToProducerError(response.ErrorOf(batch.PartitionName), supportsAbortable);
+        {
+            var error = response.ErrorOf(batch.PartitionName);
+            batch.Error = TransactionVerifier.ToProducerError(error, supportsAbortable, addsPartitions);
+            if (batch.Error == ErrorCode.NotEnoughReplicas)
+                batch.ErrorMessage = UnverifiedTransaction.MessageFor(error);
+        }
     }
 }

@@ -84,9 +84,13 @@ internal sealed class TransactionVerifier(
     /// </summary>
     /// <param name="error">The coordinator's error for a partition.</param>
     /// <param name="supportsAbortable">Whether the producer's request version supports TRANSACTION_ABORTABLE.</param>
-    public static ErrorCode ToProducerError(ErrorCode error, bool supportsAbortable) =>
+    /// <param name="addsPartitions">
+    /// Whether the broker adds partitions for this request. Only such producers retry CONCURRENT_TRANSACTIONS.
+    /// </param>
+    public static ErrorCode ToProducerError(ErrorCode error, bool supportsAbortable, bool addsPartitions) =>
         error switch
         {
+            ErrorCode.ConcurrentTransactions when addsPartitions => error,
             ErrorCode.ProducerFenced => ErrorCode.InvalidProducerEpoch,
             ErrorCode.TransactionAbortable when !supportsAbortable => ErrorCode.InvalidTxnState,
             ErrorCode.ConcurrentTransactions

@@ -87,16 +87,15 @@ internal sealed class TransactionalOffsets(
     /// </summary>
     internal static ErrorCode ToClientError(ErrorCode error, short version)
     {
-        if (error == ErrorCode.ConcurrentTransactions && version >= ImplicitAddMinVersion)
-            return error;
         if (error == ErrorCode.NotCoordinator)
             return ErrorCode.CoordinatorNotAvailable;
 
         var producerError = TransactionVerifier.ToProducerError(
             error,
-            supportsAbortable: version >= AbortableErrorMinVersion
+            supportsAbortable: version >= AbortableErrorMinVersion,
+            addsPartitions: version >= ImplicitAddMinVersion
         );
-        // ToProducerError maps every transient error to NOT_ENOUGH_REPLICAS, which only Produce clients expect.
+        // ToProducerError maps transient errors to NOT_ENOUGH_REPLICAS, which only Produce clients expect.
         var isRetriable = producerError == ErrorCode.NotEnoughReplicas;
         return isRetriable ? ErrorCode.CoordinatorLoadInProgress : producerError;
     }

@@ -75,7 +75,9 @@ internal sealed class TransactionClient(WireClient coordinator, string id)
         request.TimeoutMs = 20_000;
         var response = await TestWait.Until(
             () => leader.Call<ProduceResponse>(request, version),
-            a => a.Responses[0].PartitionResponses[0].ErrorCode != ErrorCode.NotEnoughReplicas
+            a =>
+                a.Responses[0].PartitionResponses[0].ErrorCode
+                    is not (ErrorCode.NotEnoughReplicas or ErrorCode.ConcurrentTransactions)
         );
         var error = response.Responses[0].PartitionResponses[0].ErrorCode;
         if (error == ErrorCode.None)
