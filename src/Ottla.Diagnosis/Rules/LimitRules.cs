@@ -55,7 +55,8 @@ internal static class LimitRules
         {
             "transactional.ids" => "Make the application reuse its IDs, because they stay until "
                 + "transactional.id.expiration.ms has passed. "
-                + "In Flink's KafkaSink, set the transaction naming strategy to POOLING.",
+                + "In Flink's KafkaSink, set the transaction naming strategy to POOLING (connector 4.0 or later). "
+                + "With Flink 1.20, choose a longer checkpoint interval or a lower parallelism for the sink.",
             "producer.ids" => "Make the application reuse its producers. Idle ones are evicted after "
                 + $"{LimitSettings.ProducerIdleName}.",
             "groups" or "offsets" => "Reuse group IDs, and delete unused groups with ottla consumer-groups --delete.",

@@ -1,6 +1,7 @@
 using Ottla.Client;
 using Ottla.Client.Connections;
 using Ottla.Diagnosis.Findings;
+using Ottla.Protocol.Batches;
 using Ottla.Protocol.Messages;
 using Ottla.TestSupport.Clients;
 using Ottla.TestSupport.Tools;
@@ -139,6 +140,34 @@ public sealed class ClientIncidentTests
         await incident.Follow(await incident.Finds("broker-limit", "POOLING"), "NUMBER", "100");
         await incident.Recovers();
         await InitTransactions(job, first: 8);
+    }
+
+    [Fact]
+    public async Task A_missing_transaction_coordinator_is_not_reported_as_missing_replicas_or_as_a_loss()
+    {
+        await using var incident = await Incident.Start();
+        await incident.Create("orders");
+        var job = incident.Connect("job");
+        var options = new BatchOptions
+        {
+            ProducerId = new(7),
+            ProducerEpoch = 0,
+            BaseSequence = 0,
+            IsTransactional = true,
+        };
+        var batch = TestRecord.BuildBatch(options, [new TestRecord(incident.NowMs, "key", "value")]);
+        var request = new ProduceRequest
+        {
+            TransactionalId = "job",
+            Acks = -1,
+            TopicData = [new() { Name = "orders", PartitionData = [new() { Records = new(batch) }] }],
+        };
+        incident.Step = () => job.Send(Apis.ProduceTransactionV1, request);
+
+        var finding = await incident.Finds("client-error", "NOT_ENOUGH_REPLICAS", "transaction coordinator");
+
+        Assert.DoesNotContain("min.insync.replicas", Incident.TextOf(finding));
+        Assert.Equal(Harm.Stall, finding.Harm);
     }
 
     [Fact]

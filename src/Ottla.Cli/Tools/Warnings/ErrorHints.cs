@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Ottla.Client;
+using Ottla.Network.Services;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Text;
 
@@ -41,6 +42,8 @@ internal static partial class ErrorHints
             return $"A replication factor of {counts["factor"]} needs as many brokers, and this cluster has "
                 + $"{counts["brokers"]} that can take new replicas."
                 + (counts["brokers"].Value == "1" ? $" {LabHint.Text}" : "");
+        if (UnverifiedTransaction.IsNamedIn(message))
+            return $"The transaction coordinator is missing or busy. {RunDoctor}";
         if (message.EndsWith("does not exist as expected", StringComparison.Ordinal))
             return "The topic does not exist, or you are not allowed to see it. --list shows the topics.";
         if (message.Contains("Compacted topic cannot accept message without key", StringComparison.Ordinal))

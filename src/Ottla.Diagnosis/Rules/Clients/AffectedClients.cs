@@ -31,6 +31,9 @@ internal sealed class AffectedClients(ClientIncident[] incidents)
 
     public IncidentCause Cause => Latest.Cause;
 
+    /// <summary>Whether the clients' NOT_ENOUGH_REPLICAS stands for an error of their transaction coordinator.</summary>
+    public bool LacksTransactionCoordinator => UnverifiedTransaction.IsNamedIn(Latest.Detail);
+
     public long Count => incidents.Sum(incident => incident.Count);
 
     /// <summary>In how many different seconds the most persistent incident occurred.</summary>
@@ -107,6 +110,8 @@ internal sealed class AffectedClients(ClientIncident[] incidents)
     private static Harm HarmOf(ClientIncident incident) =>
         incident.Cause switch
         {
+            // The producer retries, and its transaction cannot commit without these records.
+            _ when UnverifiedTransaction.IsNamedIn(incident.Detail) => Harm.Stall,
             { Kind: IncidentKind.ErrorResponse, Action: nameof(ApiKey.Produce) } => Harm.Loss,
             { Kind: IncidentKind.Denial, Action: nameof(AclOperation.Write) } => Harm.Loss,
             { Kind: IncidentKind.InvalidRequest }

@@ -40,7 +40,7 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
             .ThenByDescending(clients => clients.ActiveSeconds)
             .ToList();
         var explained = byCause.ToLookup(clients =>
-            findings.FindIndex(finding => Explains(finding, clients.Cause) && !IsOutsider(clients))
+            findings.FindIndex(finding => Explains(finding, clients) && !IsOutsider(clients))
         );
         foreach (var same in explained.Where(same => same.Key >= 0))
             findings[same.Key] = WithErrors(findings[same.Key], same);
@@ -233,11 +233,12 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
         return (cause, $"{incident.Principal} {incident.Detail ?? AffectedClients.ApplicationOf(incident)}");
     }
 
-    private bool Explains(Finding finding, IncidentCause cause)
+    private bool Explains(Finding finding, AffectedClients clients)
     {
+        var cause = clients.Cause;
         if (!finding.Explains.Contains(cause.Error) || _silencer.IsSilenced(finding))
             return false;
-        if (cause.Error == ErrorCode.CoordinatorNotAvailable)
+        if (cause.Error == ErrorCode.CoordinatorNotAvailable || clients.LacksTransactionCoordinator)
         {
             var coordinatorTopic =
                 cause.ResourceType == ResourceType.Group ? "__consumer_offsets" : "__transaction_state";

@@ -19,11 +19,20 @@ internal sealed record Advice(string? Cause, string Remedy, string? Command = nu
 /// <param name="incident">
 /// The error code, and the topic, group or transactional ID (the resource) for which brokers returned it.
 /// </param>
-internal sealed class ErrorAdvice(ClusterSnapshot cluster, IncidentCause incident, RequestTraits traits)
+/// <param name="brokerMessage">The error message of the latest response, if it had one.</param>
+internal sealed class ErrorAdvice(
+    ClusterSnapshot cluster,
+    IncidentCause incident,
+    RequestTraits traits,
+    string? brokerMessage
+)
 {
     private ConfigValues TopicConfigs => cluster.ConfigsOf(incident.Resource);
 
     private ConfigValues BrokerConfigs => cluster.BrokerConfigs;
+
+    private bool MayBeAboutReplicas =>
+        brokerMessage?.Contains("min.insync.replicas", StringComparison.Ordinal) != false;
 
     public Advice Find() =>
         AdviceForTopicError()
@@ -77,6 +86,17 @@ internal sealed class ErrorAdvice(ClusterSnapshot cluster, IncidentCause inciden
                     + "message.timestamp.before.max.ms.",
                 "Correct the producer's clock, and use milliseconds. Or let the broker set the timestamps.",
                 cluster.Commands.SetTopicConfigs(incident.Resource, "message.timestamp.type=LogAppendTime")
+            ),
+            ErrorCode.NotEnoughReplicas when UnverifiedTransaction.IsNamedIn(brokerMessage) => new Advice(
+                "The partition's leader gets no confirmation from the producer's transaction coordinator, "
+                    + "and returns this code so that the producer retries.",
+                "Check that each partition of __transaction_state has a leader that the other brokers can reach.",
+                cluster.Commands.Of("topics", "--describe", "--topic", "__transaction_state")
+            ),
+            // The code also stands for other retriable refusals, which the broker's message then names.
+            ErrorCode.NotEnoughReplicas when !MayBeAboutReplicas => new Advice(
+                Cause: null,
+                "The producer retries by itself. If the errors continue, remove the cause that the broker reports."
             ),
             ErrorCode.NotEnoughReplicas or ErrorCode.NotEnoughReplicasAfterAppend => new Advice(
                 $"A partition had fewer in-sync replicas than {TopicConfigs.NameAndValue("min.insync.replicas")}.",
@@ -153,11 +173,16 @@ internal sealed class ErrorAdvice(ClusterSnapshot cluster, IncidentCause inciden
                     + $"{BrokerConfigs.NameAndValue("transaction.max.timeout.ms")}.",
                 "Lower the producer's timeout, or raise the brokers' limit."
             ),
-            ErrorCode.OutOfOrderSequenceNumber or ErrorCode.UnknownProducerId or ErrorCode.InvalidProducerIdMapping =>
-                new Advice(
-                    "The producer's state no longer matches the broker's.",
-                    "Close the producer, and create a new one."
-                ),
+            ErrorCode.OutOfOrderSequenceNumber => new Advice(
+                "Either a new producer's second batch has overtaken its first while the leader moved, "
+                    + "or earlier batches were lost with acks=1 or in an unclean election.",
+                "Close the producer, and create a new one. "
+                    + "With max.in.flight.requests.per.connection=1, no batch can overtake another."
+            ),
+            ErrorCode.UnknownProducerId or ErrorCode.InvalidProducerIdMapping => new Advice(
+                "The producer's state no longer matches the broker's.",
+                "Close the producer, and create a new one."
+            ),
             ErrorCode.IllegalSaslState => new Advice(
                 "The client tries to log in with SASL on a listener without SASL.",
                 "Correct the client's security.protocol or port."

@@ -127,7 +127,9 @@ internal sealed class IncidentFindingBuilder(ClusterSnapshot cluster, AffectedCl
         {
             Effect = "The brokers must remember every producer ID, and a short-lived producer batches little.",
             Cause = $"The client has requested a producer ID {clients.Frequency}.",
-            Remedy = $"{ReuseRemedy} A Flink job reuses its producers with the transaction naming strategy POOLING.",
+            Remedy =
+                $"{ReuseRemedy} A Flink job reuses its producers with the transaction naming strategy POOLING "
+                + "(connector 4.0 or later). An older one creates fewer with a longer checkpoint interval.",
         };
 
     private Finding ConnectionLeakFinding() =>
@@ -150,7 +152,7 @@ internal sealed class IncidentFindingBuilder(ClusterSnapshot cluster, AffectedCl
 
     private Finding ErrorResponseFinding()
     {
-        var advice = new ErrorAdvice(cluster, Incident, clients.Latest.Traits).Find();
+        var advice = new ErrorAdvice(cluster, Incident, clients.Latest.Traits, clients.Latest.Detail).Find();
         var resource = clients.Resource is null ? "" : $" for {clients.Resource}";
         return Warning(
             "client-error",
