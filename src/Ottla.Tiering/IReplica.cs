@@ -15,6 +15,12 @@ public interface IReplica
     Offset LastStableOffset { get; }
 
     /// <summary>
+    /// Whether the broker has seen the topic's `remote.storage.enable` change to false, and not back. That requests the
+    /// deletion of the remote segments, even if `remote.log.delete.on.disable` is reset afterwards.
+    /// </summary>
+    bool WasTieringTurnedOff => false;
+
+    /// <summary>
     /// Raises the log start offset, as DeleteRecords does. Ignored on a follower, and above the high watermark.
     /// </summary>
     void AdvanceLogStart(Offset offset);

@@ -102,6 +102,13 @@ public sealed class RemoteLogManager : IAsyncDisposable
             _deletedTopicCleaner.RecordDeletion(topic, _host.Time.MonotonicMs());
     }
 
+    /// <summary>The remote segments of each partition that has any, as of the last pass. Any thread.</summary>
+    internal IEnumerable<(PartitionKey Key, RemoteSegmentList Segments)> ListSegments() =>
+        from key in _metadata.Catalog.Partitions
+        let segments = _metadata.Catalog.Of(key)
+        where segments.Count > 0
+        select (key, segments);
+
     /// <summary>Abandons running reads and copies; the next leader repeats the copies.</summary>
     public Task Stop() => _stopping.CancelAsync();
 

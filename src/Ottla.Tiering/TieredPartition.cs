@@ -78,6 +78,10 @@ public sealed class TieredPartition : IRemoteCopies
 
     internal SegmentExpiry Expiry { get; }
 
+    /// <summary>Whether this replica is empty, and is to start after the last remote segment (KIP-1023).</summary>
+    internal bool SkipsTieredRecords =>
+        _context.Host.Settings().FollowerStartsAtLastTiered && Replica.Log is { SizeInBytes: 0 };
+
     private RemoteSegmentList Segments => _context.Metadata.Catalog.Of(Key);
 
     /// <summary>Returns cached records, or starts to load them. It never waits and never fails.</summary>
@@ -135,15 +139,27 @@ public sealed class TieredPartition : IRemoteCopies
     /// For a follower whose next records are only in remote storage: the start offset, leader epochs and producer state
     /// to restart its log with. Null after a failure, which is logged.
     /// </summary>
-    public async Task<RemotePrefix?> LoadPrefix(BrokerId leader, LeaderEpoch epoch, CancellationToken cancellation)
+    public Task<RemotePrefix?> LoadPrefix(BrokerId leader, LeaderEpoch epoch, CancellationToken cancellation) =>
+        LoadPrefix(leader, epoch, isOptional: false, cancellation);
+
+    /// <summary>
+    /// The same for a new follower whose leader still has all records. Null also if none of them is in remote storage.
+    /// </summary>
+    internal Task<RemotePrefix?> LoadPrefixToSkip(BrokerId leader, LeaderEpoch epoch, CancellationToken cancellation) =>
+        LoadPrefix(leader, epoch, isOptional: true, cancellation);
+
+    private async Task<RemotePrefix?> LoadPrefix(
+        BrokerId leader,
+        LeaderEpoch epoch,
+        bool isOptional,
+        CancellationToken cancellation
+    )
     {
         _context.Activity.RecordRequest(Name.Topic, RemoteOperation.Restore);
-        // A new, empty follower may start after the last remote segment instead of fetching tiered records (KIP-1023).
-        var skipsTiered = _context.Host.Settings().FollowerStartsAtLastTiered && Replica.Log is { SizeInBytes: 0 };
         try
         {
             return await new FollowerStartStateLoader(_context, Key, Name, leader, epoch, cancellation)
-                .Load(skipsTiered)
+                .Load(SkipsTieredRecords, isOptional)
                 .ConfigureAwait(false);
         }
         catch (RemoteStorageException failure)

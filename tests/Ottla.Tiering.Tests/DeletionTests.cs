@@ -69,6 +69,57 @@ public sealed class DeletionTests
         await TestWait.Until(() => cluster.Objects().SequenceEqual(locked));
     }
 
+    [Fact]
+    public async Task Turning_tiering_off_deletes_the_segments_although_the_switch_is_then_reset()
+    {
+        await using var cluster = await TieredCluster.Start();
+        await TurnOffAndResetWhileDeletionsFail(cluster);
+
+        cluster.Kafka.Brokers[0].Node.BeforeFileCall = null;
+
+        await TestWait.UntilEqual(0, () => cluster.Objects().Length);
+    }
+
+    [Fact]
+    public async Task Doctor_names_the_segments_whose_deletion_a_restart_has_lost_and_its_remedy_works()
+    {
+        const string leftover = $"topic {Name} is not tiered, but still has 3 remote segment(s)";
+        await using var cluster = await TieredCluster.Start();
+        await TurnOffAndResetWhileDeletionsFail(cluster);
+        Assert.DoesNotContain(leftover, await RunDoctor());
+        await cluster.Kafka.Brokers[0].RestartAsync(TestContext.Current.CancellationToken);
+        cluster.Kafka.Brokers[0].Node.BeforeFileCall = null;
+
+        var report = await TestWait.Until(RunDoctor, output => output.Contains(leftover));
+
+        Assert.Contains("--add-config remote.log.delete.on.disable=true", report);
+        Assert.Equal(3, cluster.Objects("*.log").Length);
+        (await cluster.Topic.Alter(("remote.log.delete.on.disable", "true"))).ThrowIfFailed();
+        await TestWait.UntilEqual(0, () => cluster.Objects().Length);
+        Assert.DoesNotContain(leftover, await RunDoctor());
+
+        Task<string> RunDoctor() => cluster.RunTool("doctor", status: null, "--topic", Name);
+    }
+
+    private static async Task TurnOffAndResetWhileDeletionsFail(TieredCluster cluster)
+    {
+        var topic = cluster.Topic;
+        await topic.Create([1]);
+        await topic.Write(22);
+        await TestWait.Until(() => topic.OffsetAt(LatestTiered), last => last == 20);
+        cluster.Kafka.Brokers[0].Node.BeforeFileCall = call =>
+        {
+            if (IsRemoteDeletion(cluster, call))
+                throw new IOException("The object is locked.");
+        };
+        (
+            await topic.Alter(("remote.storage.enable", "false"), ("remote.log.delete.on.disable", "true"))
+        ).ThrowIfFailed();
+        (await topic.Alter(("remote.log.delete.on.disable", "false"))).ThrowIfFailed();
+        var log = await cluster.LogOf(broker: 1, Partition);
+        await TestWait.Until(() => log.Settings is { IsTiered: false, DeletesRemoteOnDisable: false });
+    }
+
     private static bool IsRemoteDeletion(TieredCluster cluster, FileCall call) =>
         call.Operation == FileOperation.DeleteFile && call.Path.StartsWith(cluster.Root, StringComparison.Ordinal);
 }

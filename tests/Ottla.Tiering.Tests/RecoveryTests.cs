@@ -1,6 +1,3 @@
-using System.Text;
-using Ottla.Cli;
-using Ottla.Runtime.Platform;
 using static Ottla.Tiering.Tests.TieredTopic;
 
 namespace Ottla.Tiering.Tests;
@@ -80,8 +77,7 @@ public sealed class RecoveryTests
         Assert.Contains("Cannot write to __remote_log_metadata", await RunTool(cluster, status: 1, "--rebuild"));
 
         Task AllowOnlyReading(string user, string topic) =>
-            Run(
-                cluster,
+            cluster.RunTool(
                 "acls",
                 status: 0,
                 ["--add", "--allow-principal", user, "--operation", "Read", "--topic", topic]
@@ -105,25 +101,9 @@ public sealed class RecoveryTests
     }
 
     private static Task<string> RunTool(TieredCluster cluster, int status, params string[] options) =>
-        Run(cluster, "remote-metadata", status, ["--override", $"rsm.config.storage.root={cluster.Root}", .. options]);
-
-    private static async Task<string> Run(TieredCluster cluster, string verb, int status, string[] options)
-    {
-        using MemoryStream output = new(),
-            errors = new();
-        using var context = new CliContext(Stream.Null, output, errors)
-        {
-            Transport = cluster.Topic.Platform.Transport,
-            Files = new OsFileSystem(),
-            Time = TimeProvider.System,
-            Random = Random.Shared,
-            Program = new OsProgram(),
-        };
-        var actual = await Verbs
-            .Find(verb)!
-            .Run(["--bootstrap-server", cluster.Kafka.BootstrapServers, .. options], context);
-        var text = Encoding.UTF8.GetString([.. output.ToArray(), .. errors.ToArray()]);
-        Assert.True(actual == status, text);
-        return text;
-    }
+        cluster.RunTool(
+            "remote-metadata",
+            status,
+            ["--override", $"rsm.config.storage.root={cluster.Root}", .. options]
+        );
 }

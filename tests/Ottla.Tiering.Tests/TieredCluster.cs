@@ -1,10 +1,13 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
+using System.Text;
 using Microsoft.Extensions.Logging;
 using Ottla.Broker;
 using Ottla.Broker.Wiring;
+using Ottla.Cli;
 using Ottla.Log;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Platform;
 using Ottla.Testing;
 
 namespace Ottla.Tiering.Tests;
@@ -54,6 +57,25 @@ internal sealed class TieredCluster : IAsyncDisposable
                 log => log is not null
             )
         )!;
+
+    /// <summary>Returns the tool's output. If a status is given, the tool must exit with it.</summary>
+    public async Task<string> RunTool(string verb, int? status, params string[] options)
+    {
+        using var output = new MemoryStream();
+        using var errors = new MemoryStream();
+        using var context = new CliContext(Stream.Null, output, errors)
+        {
+            Transport = Topic.Platform.Transport,
+            Files = new OsFileSystem(),
+            Time = TimeProvider.System,
+            Random = Random.Shared,
+            Program = new OsProgram(),
+        };
+        var actual = await Verbs.Find(verb)!.Run(["--bootstrap-server", Kafka.BootstrapServers, .. options], context);
+        var text = Encoding.UTF8.GetString([.. output.ToArray(), .. errors.ToArray()]);
+        Assert.True(status is null || actual == status, text);
+        return text;
+    }
 
     public async ValueTask DisposeAsync()
     {

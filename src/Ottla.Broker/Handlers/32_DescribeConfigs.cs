@@ -43,6 +43,9 @@ internal sealed class DescribeConfigs(
     /// <summary>Returns the partitions that the coordinators cannot load. Null on a controller listener.</summary>
     public Func<IEnumerable<LoadFailure>>? CoordinatorLoadFailures { get; init; }
 
+    /// <summary>Returns the lines of <see cref="LeftoverSegments"/>. Null without tiered storage.</summary>
+    public Func<IEnumerable<string>>? LeftoverRemoteSegments { get; init; }
+
     public ValueTask<DescribeConfigsResponse?> Handle(DescribeConfigsRequest request, RequestContext context)
     {
         var response = new DescribeConfigsResponse();
@@ -126,6 +129,7 @@ internal sealed class DescribeConfigs(
         var blockedTombstoneRemovals = BlockedTombstoneRemovals.Describe(image, effectiveConfig, configNames);
         var healthAlerts = StatusEntry.Describe(HealthSettings.AlertsName, health.Alerts, configNames);
         var damagedSegments = Scrub?.Describe(configNames) ?? [];
+        var leftoverLines = LeftoverRemoteSegments?.Invoke().Take(LeftoverSegments.LinesMax) ?? [];
 
         return
         [
@@ -137,6 +141,7 @@ internal sealed class DescribeConfigs(
             .. StatusEntry.Describe(HealthSettings.PauseName, health.RecentPause, configNames),
             .. damagedSegments,
             .. CoordinatorLoadStatus.Describe(CoordinatorLoadFailures?.Invoke() ?? [], configNames),
+            .. StatusEntry.Describe(LeftoverSegments.StatusName, leftoverLines, configNames),
         ];
     }
 

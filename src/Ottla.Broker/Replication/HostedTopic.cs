@@ -11,6 +11,7 @@ internal sealed class HostedTopic(string name, Uuid id, TopicPolicy policy)
 {
     private volatile TopicPolicy _policy = policy;
     private volatile Partition?[] _partitions = [];
+    private volatile bool _wasTieringTurnedOff;
     private bool _hasFetchActivity;
 
     public string Name => name;
@@ -18,6 +19,12 @@ internal sealed class HostedTopic(string name, Uuid id, TopicPolicy policy)
     public Uuid Id => id;
 
     public TopicPolicy Policy => _policy;
+
+    /// <summary>
+    /// Whether this broker has seen `remote.storage.enable` change to false, and not back. That change is accepted only
+    /// with `remote.log.delete.on.disable`, so it requests the deletion of the remote segments.
+    /// </summary>
+    public bool WasTieringTurnedOff => _wasTieringTurnedOff;
 
     /// <summary>The traffic counters of the hosted partitions.</summary>
     public TopicTraffic Traffic { get; } = new();
@@ -59,6 +66,8 @@ internal sealed class HostedTopic(string name, Uuid id, TopicPolicy policy)
 
     internal void Apply(TopicPolicy policy)
     {
+        if (policy.Log.IsTiered != _policy.Log.IsTiered)
+            _wasTieringTurnedOff = !policy.Log.IsTiered;
         _policy = policy;
         foreach (var partition in _partitions)
             partition?.Configure(policy);

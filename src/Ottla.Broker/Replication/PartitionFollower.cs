@@ -60,6 +60,13 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
     }
 
     /// <summary>
+    /// Whether this is a new replica that should start after the last remote segment (KIP-1023). A member of the ISR of
+    /// a new topic has an empty log too, but writes wait for it.
+    /// </summary>
+    public bool MaySkipTiered =>
+        partition.Log is { Settings.IsTiered: true } && MayDiscardLog && partition.Remote!.SkipsTieredRecords;
+
+    /// <summary>
     /// Whether applying the command may block, so that it must not run on a network thread. Only a plain append to a
     /// log whose writer lock is free does not block.
     /// </summary>
@@ -186,7 +193,9 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
                 log.TruncateFullyAndStartAt(command.TargetOffset);
                 hosted.HighWatermark = command.TargetOffset;
                 return ErrorCode.None;
-            case FollowerAction.StartAfterRemote:
+            case FollowerAction.SkipTiered when !MaySkipTiered || command.RemotePrefix!.End <= log.LogEndOffset:
+                return ErrorCode.None;
+            case FollowerAction.StartAfterRemote or FollowerAction.SkipTiered:
                 // The local log restarts after the segments in remote storage. The leader knows that the topic is
                 // tiered, but this broker's metadata may not show it yet.
                 if (!log.Settings.IsTiered)

@@ -39,6 +39,8 @@ internal sealed class RemoteReplica : IReplica
 
     public Offset LastStableOffset => Log is { } log ? _partition.LastStableOffset(log).Value : Offset.Zero;
 
+    public bool WasTieringTurnedOff => _partition.Topic.WasTieringTurnedOff;
+
     public void AdvanceLogStart(Offset offset) => _partition.Leader.DeleteRecords(offset.Value, out _, out _);
 
     public void WakeFetches()

@@ -61,7 +61,11 @@ internal sealed class BrokerRole
             )
         );
         if (tiering is not null)
+        {
             Add(tiering).Partitions = Replication.Partitions;
+            configs.LeftoverRemoteSegments = tiering.DescribeLeftoverSegments;
+        }
+
         var scrub = Add(new RepairFeature(node, Replication)).Service;
         configs.Scrub = scrub;
         var groups = Add(new GroupFeature(node, Replication, Topics));

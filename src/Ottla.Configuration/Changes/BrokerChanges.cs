@@ -108,6 +108,7 @@ public static class BrokerChanges
         // The new default must also be valid for brokers that have no override.
         if (isClusterDefault)
             refusal ??= ValidateCrossConfigRules(
+                before.WithResolvedReferences(cluster: before.Cluster, broker: EffectiveConfig.None),
                 before.WithResolvedReferences(cluster: merged, broker: EffectiveConfig.None)
             );
 
@@ -327,7 +328,7 @@ public static class BrokerChanges
     {
         if (ValidateCordonedLogDirs(after) is { } cordoned)
             return cordoned;
-        if (ValidateCrossConfigRules(after) is { } related)
+        if (ValidateCrossConfigRules(before, after) is { } related)
             return related;
         var changesListeners = configs.ContainsKey("listeners") && !SameList(before, after, "listeners");
         if (changesListeners && DynamicListeners.Of(after, out var reason) is null)
@@ -335,12 +336,23 @@ public static class BrokerChanges
         return ValidateThreadCounts(before, after);
     }
 
-    private static ConfigRefusal? ValidateCrossConfigRules(EffectiveConfig after) =>
+    private static ConfigRefusal? ValidateCrossConfigRules(EffectiveConfig before, EffectiveConfig after) =>
         CrossConfigChecks.FindViolations(after) is [var violation, ..]
             ? ConfigRefusal.InvalidRequest(
                 $"Invalid value {after.ValueOf(violation.Name)} for configuration {violation.Name}: {violation.Reason}"
             )
-            : null;
+            : ValidateRetentionOrder(before, after);
+
+    /// <summary>A value that is already out of order, in a file or in the metadata, blocks no other change.</summary>
+    private static ConfigRefusal? ValidateRetentionOrder(EffectiveConfig before, EffectiveConfig after)
+    {
+        var known = RetentionOrder.CheckDefaults(before).Select(violation => (violation.Name, violation.Value));
+        var added = RetentionOrder
+            .CheckDefaults(after)
+            .ExceptBy(known, violation => (violation.Name, violation.Value))
+            .FirstOrDefault();
+        return added is null ? null : ConfigRefusal.InvalidRequest(added.Message);
+    }
 
     private static bool SameList(EffectiveConfig left, EffectiveConfig right, string name) =>
         left.ValueOf(name).AsList().SequenceEqual(right.ValueOf(name).AsList());

@@ -22,7 +22,9 @@ internal static class TieredTopicRules
             return ConfigRefusal.InvalidConfig(
                 "Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being an empty list."
             );
-        var message = CheckLimits(config, configs, "bytes") ?? CheckLimits(config, configs, "ms");
+        var message = RetentionOrder
+            .Units.Select(unit => CheckLimits(config, configs, unit))
+            .FirstOrDefault(found => found is not null);
         return message is null ? null : ConfigRefusal.InvalidConfig(message);
     }
 
@@ -43,29 +45,17 @@ internal static class TieredTopicRules
         );
     }
 
-    /// <summary>
-    /// Checks that the copy lag, the local retention and the total retention are in ascending order, for the unit
-    /// "bytes" or "ms". Returns the error message, or null.
-    /// </summary>
+    /// <summary>Checks the limits in the unit "bytes" or "ms". Returns the error message, or null.</summary>
     private static string? CheckLimits(EffectiveConfig config, IReadOnlyDictionary<string, string> configs, string unit)
     {
-        // A retention of -1 means unlimited. A local retention of -2 means the same as the total retention.
-        const long sameAsTotal = -2;
+        if (RetentionOrder.CheckTopic(config, configs, unit).FirstOrDefault() is { } violation)
+            return violation.Message;
+
         var totalName = $"retention.{unit}";
         var localName = $"local.retention.{unit}";
-        var lagName = $"remote.copy.lag.{unit}";
-        var total = Value(totalName);
         var local = Value(localName);
-        var lag = Value(lagName);
-        if (total >= 0 && local == -1)
-            return Invalid(localName, local, $"Value must not be -1 as {totalName} value is set as {total}.");
-        if (total >= 0 && local > total)
-            return Invalid(localName, local, $"Value must not be more than {totalName} property value: {total}");
-        var effective = local == sameAsTotal ? total : local;
-        if (effective >= 0 && lag > effective)
-            return Invalid(lagName, lag, $"Value must not exceed {localName} (effective value: {effective})");
         var isCopyDisabled = config.TopicValueOf("remote.log.copy.disable", configs).AsBoolean();
-        if (!isCopyDisabled || effective == total)
+        if (!isCopyDisabled || local == RetentionOrder.SameAsTotal || local == Value(totalName))
             return null;
 
         return $"When `remote.log.copy.disable` is set to true, the `{localName}` and `{totalName}` must be set to the identical value because "
@@ -73,7 +63,4 @@ internal static class TieredTopicRules
 
         long Value(string name) => config.TopicValueOf(name, configs).AsLong();
     }
-
-    private static string Invalid(string name, long value, string why) =>
-        $"Invalid value {value} for configuration {name}: {why}";
 }

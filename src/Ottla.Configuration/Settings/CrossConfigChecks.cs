@@ -46,6 +46,8 @@ internal static class CrossConfigChecks
         var selector = reader.Text("replica.selector.class");
         if (!string.IsNullOrEmpty(selector) && !ReplicationSettings.IsKnownSelector(selector))
             yield return $"replica.selector.class={selector} has no effect: only {ReplicationSettings.RackAwareSelector} is supported. Consumers read from leaders.";
+        foreach (var violation in RetentionOrder.CheckDefaults(config))
+            yield return violation.Warning;
     }
 
     private static IEnumerable<ConfigViolation> CheckRetentionAndRolling(ConfigReader reader)

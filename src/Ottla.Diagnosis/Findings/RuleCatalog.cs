@@ -60,6 +60,7 @@ internal static class RuleCatalog
             or "internal-topic-redundancy"
             or "min-isr-overridden"
             or "mirror"
+            or "remote-segments-left"
             or "tombstones-kept" => Harm.Risk,
             "broker-idle"
             or "client-new-connections"

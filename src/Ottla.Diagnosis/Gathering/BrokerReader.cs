@@ -42,6 +42,7 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
         CoordinatorStatus.LoadFailedName,
         CoordinatorStatus.LoadRetriedName,
         IgnoredConfig.StatusName,
+        LeftoverSegments.StatusName,
         OwnConfig.HttpListenerName,
         OttlaOnlyConfigName,
         DoctorSettings.SilenceName,

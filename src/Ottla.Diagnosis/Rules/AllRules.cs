@@ -48,6 +48,7 @@ internal static class AllRules
         findings.AddRange(SchemaRules.Find(cluster));
         new PlacementRules(cluster).AddTo(findings);
         findings.AddRange(CleanupRules.FindAll(cluster));
+        findings.AddRange(TieringRules.Find(cluster));
         findings.AddRange(new FeatureRules(cluster).Find());
         findings.AddRange(StoredConfigRules.Find(cluster));
         new ClientRules(cluster).AddTo(findings);

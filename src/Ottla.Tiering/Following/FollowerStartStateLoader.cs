@@ -11,8 +11,8 @@ namespace Ottla.Tiering.Following;
 
 /// <summary>
 /// Finds the start offset for a follower whose next records are no longer on its leader's disk
-/// (OFFSET_MOVED_TO_TIERED_STORAGE), and loads the leader epochs and producer state for that offset. That state stands
-/// for the "prefix" of the log, which the follower never fetches.
+/// (OFFSET_MOVED_TO_TIERED_STORAGE), or that skips tiered records. It loads the leader epochs and producer state for
+/// that offset. That state stands for the "prefix" of the log, which the follower never fetches.
 /// </summary>
 /// <remarks>
 /// <para>
@@ -50,7 +50,10 @@ internal sealed class FollowerStartStateLoader(
     /// <param name="skipsTiered">
     /// Start after the last remote segment, even if the leader still has earlier ones locally (KIP-1023).
     /// </param>
-    public async Task<RemotePrefix> Load(bool skipsTiered)
+    /// <param name="isOptional">
+    /// Whether the follower can also fetch all records from the leader. Null is then returned if no segment is usable.
+    /// </param>
+    public async Task<RemotePrefix?> Load(bool skipsTiered, bool isOptional)
     {
         var logStartOffset = await ListOffsetAtLeader(EarliestTimestamp).ConfigureAwait(false);
         var localLogStartOffset = await ListOffsetAtLeader(EarliestLocalTimestamp).ConfigureAwait(false);
@@ -65,6 +68,9 @@ internal sealed class FollowerStartStateLoader(
             if (await IsInLeaderLog(segment, segment.NextOffset).ConfigureAwait(false))
                 return await ReadStateAt(segment, segment.NextOffset).ConfigureAwait(false);
         }
+
+        if (isOptional)
+            return null;
 
         // No segment's end is usable. For example, after an unclean election the leader's log can diverge in the middle
         // of the last remote segment. Start inside a segment then, at the leader's local log start offset.

@@ -15,6 +15,13 @@ namespace Ottla.Tiering.Leading;
 /// </remarks>
 internal static class DisabledTier
 {
+    /// <summary>
+    /// A log that is merely not tiered proves nothing: its configs may be outdated, or may have been lost.
+    /// </summary>
+    public static bool IsDeletionRequested(IReplica replica) =>
+        replica.Log?.Settings is { IsTiered: false } settings
+        && (settings.DeletesRemoteOnDisable || replica.WasTieringTurnedOff);
+
     public static async Task Delete(LeaderContext context, IReplica replica, RemoteSegmentList segments)
     {
         if (segments.All.FirstOrDefault(static segment => segment.State != SegmentState.DeleteStarted) is not { } live)
@@ -58,6 +65,6 @@ internal static class DisabledTier
         var isCaughtUp = await context.CatchUpWithController().ConfigureAwait(false);
         if (!isCaughtUp)
             throw new RemoteStorageException("the controller did not confirm that tiering is still disabled");
-        return replica.Log?.Settings is { IsTiered: false, DeletesRemoteOnDisable: true };
+        return IsDeletionRequested(replica);
     }
 }

@@ -100,7 +100,7 @@ internal sealed class SegmentExpiry(LeaderContext context, PartitionKey key, Top
         if (replica.Log is not { } log)
             return Task.CompletedTask;
         // Tiering was disabled with remote.log.delete.on.disable=true, so retention does not decide what to delete.
-        if (log.Settings is { IsTiered: false, DeletesRemoteOnDisable: true })
+        if (DisabledTier.IsDeletionRequested(replica))
             return DisabledTier.Delete(context, replica, Segments);
         var obsolete = GetSegmentsToDelete(log, epoch);
 

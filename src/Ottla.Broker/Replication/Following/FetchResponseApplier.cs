@@ -1,6 +1,7 @@
 using System.Buffers;
 using Ottla.Log;
 using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Loops;
 
 namespace Ottla.Broker.Replication.Following;
@@ -245,8 +246,7 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
             while (run.Commands.TryDequeue(out var command))
             {
                 var partition = _fetchLoop.Find(command.Key);
-                var isKnownToBeSlow =
-                    command.Action == FollowerAction.StartAfterRemote || partition?.WriteMonitor.IsSlow == true;
+                var isKnownToBeSlow = command.NeedsRemotePrefix || partition?.WriteMonitor.IsSlow == true;
                 if (!isKnownToBeSlow)
                 {
                     mayBlock = partition?.Follower.MayBlock(command) == true;
@@ -310,7 +310,7 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
         }
 
         _copiedBytes += command.Records.Length;
-        if (command.Action == FollowerAction.StartAfterRemote)
+        if (command.NeedsRemotePrefix)
         {
             TrackUntilDisposal(StartAfterRemote(partition, command));
             return;
@@ -330,17 +330,23 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
         // Continue on another thread, because the caller holds the state machine's lock.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
 
-        // The prefix describes the part of the log that is in remote storage. Without it, retry after a backoff.
-        var prefix = await partition.Remote!.LoadPrefix(new(_leaderId), command.Epoch, _stopping).ConfigureAwait(false);
+        // The prefix describes the part of the log that is in remote storage.
+        var (remote, leader) = (partition.Remote!, new BrokerId(_leaderId));
+        var isOptional = command.Action == FollowerAction.SkipTiered;
+        var loading = isOptional
+            ? remote.LoadPrefixToSkip(leader, command.Epoch, _stopping)
+            : remote.LoadPrefix(leader, command.Epoch, _stopping);
+        var prefix = await loading.ConfigureAwait(false);
         if (prefix is not null)
         {
             await ApplyOnDiskThread(partition, command with { RemotePrefix = prefix }).ConfigureAwait(false);
             return;
         }
 
+        // Copy the records from the leader if it has them. Otherwise retry after a backoff.
         lock (_stateMachine)
         {
-            _stateMachine.Resume(command, _context.NowMs + _context.Limits.BackoffMs);
+            _stateMachine.Resume(command, isOptional ? 0 : _context.NowMs + _context.Limits.BackoffMs);
             _fetchLoop.Wake();
         }
     }

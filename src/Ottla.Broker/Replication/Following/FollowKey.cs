@@ -47,6 +47,12 @@ internal enum FollowerAction
 
     /// <summary>Drop everything and continue after the records that the leader has moved to remote storage.</summary>
     StartAfterRemote,
+
+    /// <summary>
+    /// Continue an empty log after the records in remote storage, although the leader still has them (KIP-1023). If
+    /// that is not possible, the follower copies them.
+    /// </summary>
+    SkipTiered,
 }
 
 /// <summary>A command for a follower's log, valid in one leader epoch.</summary>
@@ -61,7 +67,7 @@ internal enum FollowerAction
 /// <param name="HighWatermark">For an append: the leader's high watermark.</param>
 /// <param name="LogStart">For an append: the leader's log start offset.</param>
 /// <param name="RemotePrefix">
-/// For <see cref="FollowerAction.StartAfterRemote"/>: the state of the log's part in remote storage. Null until the
+/// The state of the log's part in remote storage, for a command that <see cref="NeedsRemotePrefix"/>. Null until the
 /// fetcher has loaded it.
 /// </param>
 /// <param name="RemovalNotice">The leader's notice about removed tombstones and markers.</param>
@@ -76,4 +82,7 @@ internal readonly record struct FollowerCommand(
     Offset LogStart = default,
     RemotePrefix? RemotePrefix = null,
     TombstoneRemovalNotice RemovalNotice = default
-);
+)
+{
+    public bool NeedsRemotePrefix => Action is FollowerAction.StartAfterRemote or FollowerAction.SkipTiered;
+}

@@ -88,6 +88,12 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
 
     public bool HasRemoteStorage { get; init; }
 
+    /// <summary>
+    /// Returns whether a partition should try <see cref="FollowerAction.SkipTiered"/> before it appends its first
+    /// records. It is called once in each leader epoch, so a failed attempt is not repeated.
+    /// </summary>
+    public Func<FollowKey, bool>? MaySkipTiered { get; init; }
+
     public FollowedPartition? Find(FollowKey key) => _followed.GetValueOrDefault(key);
 
     /// <summary>Starts following a partition, or continues in a new leader epoch.</summary>
@@ -349,7 +355,11 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
         {
             case ErrorCode.None:
                 partition.LeaderHighWatermark = new(data.HighWatermark);
-                return TruncateOrAppendCommand(partition, data);
+                var hasFirstRecords = data.Records.Length > 0 && !partition.HasReceivedRecords;
+                partition.HasReceivedRecords |= hasFirstRecords;
+                return hasFirstRecords && MaySkipTiered?.Invoke(partition.Key) == true
+                    ? new(partition.Key, partition.Epoch, FollowerAction.SkipTiered)
+                    : TruncateOrAppendCommand(partition, data);
             case ErrorCode.OffsetOutOfRange:
                 partition.MarkOutOfRange();
                 _outOfRange.Add(partition);

@@ -55,6 +55,7 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
         {
             HasRemoteStorage = context.HasRemoteStorage,
             ThrottledForMs = ThrottledForMs,
+            MaySkipTiered = key => _partitions.GetValueOrDefault(key)?.Follower.MaySkipTiered == true,
             OnPersistentError = (key, error) => LogFetchError(_partitions[key].Name, error),
         };
         _hasLeaderResponded = context.LeaderResponses.FlagOf(leader);

@@ -4,6 +4,8 @@ using Ottla.Broker.Coordination.Shards;
 using Ottla.Broker.Handlers;
 using Ottla.Broker.Net;
 using Ottla.Broker.Repairing;
+using Ottla.Configuration.Settings;
+using Ottla.Metadata.Image;
 using Ottla.Protocol.Messages;
 
 namespace Ottla.Broker.Wiring.Features;
@@ -18,6 +20,11 @@ internal sealed class ConfigFeature(NodeParts node, ControllerLink link) : Broke
         node.Directories.DynamicLimitsOf(node.Settings)
     );
 
+    private readonly RetentionOrderWarnings _retentionOrderWarnings = new(
+        node.Settings.Config,
+        node.Logger(nameof(DynamicSettings))
+    );
+
     /// <summary>
     /// The service that checks the logs for corruption. DescribeConfigs reports its findings as read-only configs. Must
     /// be set before the endpoints are created.
@@ -27,6 +34,12 @@ internal sealed class ConfigFeature(NodeParts node, ControllerLink link) : Broke
     /// <summary>DescribeConfigs reports these too. Must be set before the endpoints are created.</summary>
     public Func<IEnumerable<LoadFailure>>? CoordinatorLoadFailures { get; set; }
 
+    /// <inheritdoc cref="CoordinatorLoadFailures"/>
+    public Func<IEnumerable<string>>? LeftoverRemoteSegments { get; set; }
+
+    public override void SettingsChanged(BrokerSettings settings, MetadataImage image) =>
+        _retentionOrderWarnings.LogNew(settings.Config);
+
     public override IEnumerable<Endpoint> Endpoints() =>
         [
             Serve.With<DescribeConfigsRequest, DescribeConfigsResponse, DescribeConfigs>(
@@ -34,6 +47,7 @@ internal sealed class ConfigFeature(NodeParts node, ControllerLink link) : Broke
                 {
                     Scrub = Scrub,
                     CoordinatorLoadFailures = CoordinatorLoadFailures,
+                    LeftoverRemoteSegments = LeftoverRemoteSegments,
                 }
             ),
             Serve.With<AlterConfigsRequest, AlterConfigsResponse, AlterConfigsAtBroker>(new(link, _validator)),

@@ -4,6 +4,7 @@ using Ottla.Broker.CoordinatorHosting;
 using Ottla.Broker.Metrics.Exposition;
 using Ottla.Broker.Monitoring;
 using Ottla.Broker.Replication;
+using Ottla.Configuration.Settings;
 using Ottla.Metadata.Image;
 using Ottla.Protocol.Primitives;
 using Ottla.Tiering;
@@ -83,6 +84,21 @@ internal sealed class TieringFeature : BrokerFeature
     /// <summary>Creates the object through which a partition accesses its segments in remote storage.</summary>
     public RemoteReplica CreateRemoteReplica(Partition partition) => new(partition, _manager!);
 
+    /// <summary>
+    /// Returns the lines of <see cref="LeftoverSegments.StatusName"/> for the partitions that this broker leads.
+    /// </summary>
+    public IEnumerable<string> DescribeLeftoverSegments() =>
+        from stored in _manager?.ListSegments() ?? []
+        let topic = Partitions!.Find(stored.Key.TopicId)
+        where topic is not null && !ManagesRemoteSegments(topic)
+        where topic.Find(stored.Key.Partition) is { IsLeader: true }
+        group stored.Segments by topic.Name into ofTopic
+        select LeftoverSegments.FormatLine(
+            ofTopic.Key,
+            ofTopic.Sum(segments => segments.Count),
+            ofTopic.Sum(segments => segments.Finished.Bytes)
+        );
+
     public override IEnumerable<IMetricSource> MetricSources() =>
         _manager is null
             ? []
@@ -117,10 +133,13 @@ internal sealed class TieringFeature : BrokerFeature
     /// </summary>
     private IEnumerable<TieredPartition> TieredPartitionsHere() =>
         Partitions!
-            .Topics.Where(static topic => topic.Policy.Log.IsTiered || topic.Policy.Log.DeletesRemoteOnDisable)
+            .Topics.Where(ManagesRemoteSegments)
             .SelectMany(static topic => topic.Partitions.ToArray())
             .Select(static partition => partition?.Remote)
             .OfType<TieredPartition>();
+
+    private static bool ManagesRemoteSegments(HostedTopic topic) =>
+        topic.Policy.Log.IsTiered || topic.Policy.Log.DeletesRemoteOnDisable || topic.WasTieringTurnedOff;
 
     private Uuid NewId()
     {

@@ -1,0 +1,64 @@
+using Ottla.Protocol.Primitives;
+using static Ottla.Tiering.Tests.TieredTopic;
+
+namespace Ottla.Tiering.Tests;
+
+/// <summary>`follower.fetch.last.tiered.offset.enable` with a leader that has all retained records locally.</summary>
+public sealed class NewFollowerTests
+{
+    private const string SkipsTiered = "follower.fetch.last.tiered.offset.enable";
+
+    [Theory]
+    [InlineData(true, 0, 21)]
+    [InlineData(true, 7, 21)]
+    [InlineData(false, 7, 7)]
+    public async Task A_new_follower_skips_tiered_records_only_with_the_config(bool skips, int start, int firstLocal)
+    {
+        await using var cluster = await TieredCluster.Start(2, (SkipsTiered, $"{skips}"));
+        var topic = await CreateTiered(cluster);
+        await topic.Admin.DeleteRecords(new Dictionary<TopicPartition, Offset> { [Partition] = new(start) });
+
+        await topic.MoveTo(2);
+
+        Assert.Equal((start, firstLocal), (await topic.OffsetAt(Earliest), await topic.OffsetAt(EarliestLocal)));
+        await topic.AssertReadable(from: start);
+    }
+
+    [Fact]
+    public async Task A_new_follower_copies_the_log_of_its_leader_if_the_store_fails()
+    {
+        await using var cluster = await TieredCluster.Start(2, (SkipsTiered, "true"));
+        var topic = await CreateTiered(cluster);
+        cluster.Kafka.Brokers[1].Node.BeforeFileCall = call =>
+        {
+            if (call.Path.StartsWith(cluster.Root, StringComparison.Ordinal))
+                throw new IOException("The store is down.");
+        };
+
+        await topic.MoveTo(2);
+
+        Assert.Equal(0, await topic.OffsetAt(EarliestLocal));
+        await topic.AssertReadable();
+    }
+
+    [Fact]
+    public async Task A_new_follower_copies_a_log_that_has_no_remote_segment_yet()
+    {
+        await using var cluster = await TieredCluster.Start(2, (SkipsTiered, "true"));
+        await cluster.Topic.Create([1]);
+        await cluster.Topic.Write(3);
+
+        await cluster.Topic.MoveTo(2);
+
+        await cluster.Topic.AssertReadable();
+    }
+
+    private static async Task<TieredTopic> CreateTiered(TieredCluster cluster)
+    {
+        var topic = cluster.Topic;
+        await topic.Create([1], ("local.retention.bytes", "-2"));
+        await topic.Write(22);
+        await TestWait.Until(() => topic.OffsetAt(LatestTiered), last => last == 20);
+        return topic;
+    }
+}
