@@ -30,6 +30,7 @@ internal sealed class Workload
     private readonly string _copies;
     private readonly List<Writer> _writers;
     private readonly OvertakingWriter _overtaking;
+    private readonly CheckpointingSink _sink;
     private readonly List<Reader> _readers;
     private readonly List<Member> _members;
     private readonly List<ExactlyOnceCopier> _copiers;
@@ -55,6 +56,7 @@ internal sealed class Workload
             new Writer(environment, history, topic, partitions - 1, partitions),
         ];
         _overtaking = new(environment, history, new(topic, 0));
+        _sink = new(environment, new(copies, 0));
         _readers = [.. numbers.Select(partition => new Reader(environment, topic, partition))];
         _copiers =
         [
@@ -99,7 +101,8 @@ internal sealed class Workload
             .Concat(Enumerable.Range(0, Copied).Select(partition => new TopicPartition(_copies, partition)));
 
     /// <summary>
-    /// Adds an <see cref="OvertakingWriter"/> to the first partition. Apache Kafka can refuse its retries.
+    /// Adds an <see cref="OvertakingWriter"/> and a <see cref="CheckpointingSink"/> to the first partitions. Apache Kafka
+    /// can refuse their retries.
     /// </summary>
     public bool HasOvertakingWriter { get; init; }
 
@@ -117,7 +120,7 @@ internal sealed class Workload
     {
         _writing = [.. _writers.Select(writer => writer.Run())];
         if (HasOvertakingWriter)
-            _writing.Add(_overtaking.Run());
+            _writing.AddRange([_overtaking.Run(), _sink.Run()]);
         _reading =
         [
             .. _readers.Select(reader => reader.Run()),
@@ -135,6 +138,7 @@ internal sealed class Workload
     {
         _writers.ForEach(writer => writer.ShouldStop = true);
         _overtaking.ShouldStop = true;
+        _sink.ShouldStop = true;
     }
 
     public void StopReading()

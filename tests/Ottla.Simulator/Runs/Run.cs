@@ -62,6 +62,9 @@ internal sealed record RunOptions(int Seed)
     /// </summary>
     public bool ChangesTiering => Seed % 2 == 1;
 
+    /// <summary>Whether new replicas start after the last remote segment. It is independent of the seed's parity.</summary>
+    public bool SkipsTiered => Seed / 2 % 2 == 1;
+
     /// <summary>
     /// Whether a tiered run begins with <see cref="ArchiveGrowth"/>, if its quorum lets a replaced disk vote again.
     /// </summary>
@@ -191,7 +194,8 @@ internal sealed class Run : IDisposable
         var layout = Layout
             .Draw(_simulation.Random, options.Nodes)
             .With(options.HasShareGroup ? QueueWorkload.BrokerConfigs : [])
-            .With(options.IsTiered ? ArchiveWorkload.BrokerConfigs : []) with
+            .With(options.IsTiered ? ArchiveWorkload.BrokerConfigs : [])
+            .With([("follower.fetch.last.tiered.offset.enable", $"{options.SkipsTiered}")]) with
         {
             IsSecured = options.IsSecured,
         };

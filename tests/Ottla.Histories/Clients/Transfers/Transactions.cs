@@ -12,11 +12,12 @@ using Ottla.Protocol.Wire;
 namespace Ottla.Histories.Clients.Transfers;
 
 /// <summary>
-/// A minimal transactional producer. Each transaction has one batch for one partition, and one offset.
+/// A minimal transactional producer. Each transaction has a few batches for one partition, and one offset.
 /// </summary>
 /// <remarks>
 /// An old client registers the partition and the group with the coordinator before it writes, and keeps its epoch. With
 /// transaction version 2 (KIP-890), the brokers register them, and each EndTxn bumps the epoch.
+/// Like the Java producer, it sends all batches without waiting for responses, and then retries them in order.
 /// </remarks>
 internal sealed class Transactions(
     Cluster cluster,
@@ -27,6 +28,7 @@ internal sealed class Transactions(
 ) : ITransactions
 {
     private const int RequestTimeoutMs = 15_000;
+    private const int InFlightMax = 3;
 
     private readonly Api<ProduceRequest, ProduceResponse> _produce = new((short)(isOld ? 11 : 13));
     private readonly Api<EndTxnRequest, EndTxnResponse> _endTxn = new((short)(isOld ? 4 : 5));
@@ -37,6 +39,12 @@ internal sealed class Transactions(
     private readonly CoordinatorLocator _group = new(cluster, id);
     private ProducerIdAndEpoch _identity = ProducerIdAndEpoch.None;
     private int _sequence;
+
+    /// <summary>Runs between two batches that are in flight together.</summary>
+    public Func<Task> Pause { get; init; } = () => Task.CompletedTask;
+
+    /// <summary>Called if a batch was written although an earlier one was refused.</summary>
+    public Action<string>? OnOvertaken { get; init; }
 
     public async Task Begin()
     {
@@ -56,50 +64,25 @@ internal sealed class Transactions(
     {
         if (isOld)
             await AddPartition().ConfigureAwait(false);
-        using var builder = new BatchBuilder(
-            new BatchOptions
-            {
-                ProducerId = _identity.Id,
-                ProducerEpoch = _identity.Epoch,
-                BaseSequence = _sequence,
-                IsTransactional = true,
-            }
+        var valuesPerBatch = (values.Count + InFlightMax - 1) / InFlightMax;
+        var batches = values.Chunk(valuesPerBatch).Select(BuildNextBatch).ToList();
+        var errors = await SendTogether(batches).ConfigureAwait(false);
+
+        // These errors guarantee that the batch was not written.
+        var refused = Array.FindIndex(errors, error =>
+            error is ErrorCode.NotEnoughReplicas or ErrorCode.ConcurrentTransactions
         );
-        foreach (var value in values)
-            builder.Append(cluster.Platform.Time.GetUtcNow().ToUnixTimeMilliseconds(), default, value);
-        var records = new Records(builder.Build());
-        await Try("Produce", async token =>
-            {
-                var metadata = await cluster.Refresh([target.Topic], autoCreate: false, token).ConfigureAwait(false);
-                if (metadata.Partition(target) is not { HasLeader: true } known)
-                    throw new BrokerException(ErrorCode.LeaderNotAvailable);
-                var connection = await cluster
-                    .ConnectToNode(known.Leader, ConnectionPurpose.Data, token)
-                    .ConfigureAwait(false);
-                var request = new ProduceRequest
+        if (refused >= 0 && errors.Skip(refused).Contains(ErrorCode.None))
+            OnOvertaken?.Invoke($"a batch of {id} has overtaken a refused one: {string.Join(", ", errors)}");
+
+        foreach (var records in batches.Where((_, index) => errors[index] != ErrorCode.None))
+            await Try("Produce", async token =>
                 {
-                    TransactionalId = id,
-                    Acks = (short)Acks.All,
-                    TimeoutMs = RequestTimeoutMs,
-                };
-                request.TopicData.Add(
-                    new()
-                    {
-                        Name = target.Topic,
-                        TopicId = metadata.Topic(target.Topic)!.Id,
-                        PartitionData = [new() { Index = target.Partition, Records = records }],
-                    }
-                );
-                var response = await connection.SendRequest(_produce, request, token).ConfigureAwait(false);
-                var outcome = EncodedProduceRequest.ParseOutcomes(response, metadata, connection.VersionOf(_produce))[
-                    target
-                ];
-                if (outcome.Error != ErrorCode.DuplicateSequenceNumber)
-                    BrokerException.ThrowIf(outcome.Error, outcome.Message);
-                return true;
-            })
-            .ConfigureAwait(false);
-        _sequence += values.Count;
+                    var connection = await ConnectToLeader(token).ConfigureAwait(false);
+                    await Send(connection, records, token).ConfigureAwait(false);
+                    return true;
+                })
+                .ConfigureAwait(false);
     }
 
     public async Task Commit(TopicPartition source, Offset next)
@@ -162,6 +145,83 @@ internal sealed class Transactions(
     }
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+    private Records BuildNextBatch(ReadOnlyMemory<byte>[] values)
+    {
+        using var builder = new BatchBuilder(
+            new BatchOptions
+            {
+                ProducerId = _identity.Id,
+                ProducerEpoch = _identity.Epoch,
+                BaseSequence = _sequence,
+                IsTransactional = true,
+            }
+        );
+        foreach (var value in values)
+            builder.Append(cluster.Platform.Time.GetUtcNow().ToUnixTimeMilliseconds(), default, value);
+        _sequence += values.Length;
+        return new Records(builder.Build().ToArray());
+    }
+
+    /// <summary>Sends each batch once, on one connection, and returns their errors.</summary>
+    private async Task<ErrorCode[]> SendTogether(List<Records> batches)
+    {
+        var connection = await Try("Connect", ConnectToLeader).ConfigureAwait(false);
+        List<Task<ErrorCode>> inFlight = [];
+        foreach (var records in batches)
+        {
+            if (inFlight.Count > 0)
+                await Pause().ConfigureAwait(false);
+            inFlight.Add(SendOnce(records));
+        }
+
+        return await Task.WhenAll(inFlight).ConfigureAwait(false);
+
+        async Task<ErrorCode> SendOnce(Records records)
+        {
+            try
+            {
+                await Send(connection, records, CancellationToken.None).ConfigureAwait(false);
+                return ErrorCode.None;
+            }
+            catch (BrokerException failed)
+            {
+                return failed.Code;
+            }
+        }
+    }
+
+    private async Task<Connection> ConnectToLeader(CancellationToken token)
+    {
+        var metadata = await cluster.Refresh([target.Topic], autoCreate: false, token).ConfigureAwait(false);
+        if (metadata.Partition(target) is not { HasLeader: true } known)
+            throw new BrokerException(ErrorCode.LeaderNotAvailable);
+        return await cluster.ConnectToNode(known.Leader, ConnectionPurpose.Data, token).ConfigureAwait(false);
+    }
+
+    private async Task Send(Connection connection, Records records, CancellationToken token)
+    {
+        var metadata = cluster.Metadata;
+        var topic = metadata.Topic(target.Topic) ?? throw new BrokerException(ErrorCode.UnknownTopicOrPartition);
+        var request = new ProduceRequest
+        {
+            TransactionalId = id,
+            Acks = (short)Acks.All,
+            TimeoutMs = RequestTimeoutMs,
+        };
+        request.TopicData.Add(
+            new()
+            {
+                Name = target.Topic,
+                TopicId = topic.Id,
+                PartitionData = [new() { Index = target.Partition, Records = records }],
+            }
+        );
+        var response = await connection.SendRequest(_produce, request, token).ConfigureAwait(false);
+        var outcome = EncodedProduceRequest.ParseOutcomes(response, metadata, connection.VersionOf(_produce))[target];
+        if (outcome.Error != ErrorCode.DuplicateSequenceNumber)
+            BrokerException.ThrowIf(outcome.Error, outcome.Message);
+    }
 
     private Task<bool> AddPartition() => Try("AddPartitionsToTxn", async token =>
         {
