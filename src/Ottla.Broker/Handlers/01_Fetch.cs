@@ -26,8 +26,8 @@ namespace Ottla.Broker.Handlers;
 /// </para>
 /// <para>
 /// A fetch that finds less than `MinBytes` waits until it has enough, `MaxWaitMs` elapses, the client disconnects or
-/// the node stops. A backlog is served at once (<see cref="FetchTotals.IsComplete"/>). An unknown partition does not end
-/// the wait for the others. If records must first be loaded from remote storage, the timeout is at least
+/// the node stops. A backlog is served at once (<see cref="FetchTotals.IsComplete"/>). An unknown partition does not
+/// end the wait for the others. If records must first be loaded from remote storage, the timeout is at least
 /// `remote.fetch.max.wait.ms`. A throttled follower waits only until the throttle allows more.
 /// </para>
 /// <para>

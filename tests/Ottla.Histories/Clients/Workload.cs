@@ -101,8 +101,8 @@ internal sealed class Workload
             .Concat(Enumerable.Range(0, Copied).Select(partition => new TopicPartition(_copies, partition)));
 
     /// <summary>
-    /// Adds an <see cref="OvertakingWriter"/> and a <see cref="CheckpointingSink"/> to the first partitions. Apache Kafka
-    /// can refuse their retries.
+    /// Adds an <see cref="OvertakingWriter"/> and a <see cref="CheckpointingSink"/> to the first partitions. Apache
+    /// Kafka can refuse their retries.
     /// </summary>
     public bool HasOvertakingWriter { get; init; }
 

@@ -62,7 +62,7 @@ internal sealed record RunOptions(int Seed)
     /// </summary>
     public bool ChangesTiering => Seed % 2 == 1;
 
-    /// <summary>Whether new replicas start after the last remote segment. It is independent of the seed's parity.</summary>
+    /// <summary>Whether new replicas start after the last remote segment.</summary>
     public bool SkipsTiered => Seed / 2 % 2 == 1;
 
     /// <summary>

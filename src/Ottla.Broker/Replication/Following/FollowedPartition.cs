@@ -60,8 +60,8 @@ internal sealed class FollowedPartition(FollowKey key)
     /// <summary>The high watermark from the leader's last response.</summary>
     public Offset LeaderHighWatermark { get; set; }
 
-    /// <summary>Whether the leader has sent records in this epoch.</summary>
-    public bool HasReceivedRecords { get; set; }
+    /// <summary>Whether it is decided in this epoch if the log skips tiered records.</summary>
+    public bool HasChosenStart { get; set; }
 
     /// <summary>The number of committed records that this replica has not fetched yet.</summary>
     public long Lag => Math.Max(0, LeaderHighWatermark - Position.LogEnd);
@@ -78,7 +78,7 @@ internal sealed class FollowedPartition(FollowKey key)
         Invariant.That(epoch >= Epoch);
         Epoch = epoch;
         State = FollowState.Fetching;
-        HasReceivedRecords = false;
+        HasChosenStart = false;
         _consecutiveFailures = 0;
         NotBeforeMs = 0;
         MoveTo(position);

@@ -355,9 +355,7 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
         {
             case ErrorCode.None:
                 partition.LeaderHighWatermark = new(data.HighWatermark);
-                var hasFirstRecords = data.Records.Length > 0 && !partition.HasReceivedRecords;
-                partition.HasReceivedRecords |= hasFirstRecords;
-                return hasFirstRecords && MaySkipTiered?.Invoke(partition.Key) == true
+                return data.Records.Length > 0 && ChoosesToSkipTiered(partition)
                     ? new(partition.Key, partition.Epoch, FollowerAction.SkipTiered)
                     : TruncateOrAppendCommand(partition, data);
             case ErrorCode.OffsetOutOfRange:
@@ -366,6 +364,7 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
                 MarkChanged(partition);
                 return null;
             case ErrorCode.OffsetMovedToTieredStorage when HasRemoteStorage:
+                partition.HasChosenStart = true;
                 return new(partition.Key, partition.Epoch, FollowerAction.StartAfterRemote);
             case ErrorCode.FencedLeaderEpoch:
                 partition.Stop();
@@ -379,6 +378,14 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
                     OnPersistentError?.Invoke(partition.Key, data.ErrorCode);
                 return null;
         }
+    }
+
+    private bool ChoosesToSkipTiered(FollowedPartition partition)
+    {
+        if (partition.HasChosenStart)
+            return false;
+        partition.HasChosenStart = true;
+        return MaySkipTiered?.Invoke(partition.Key) == true;
     }
 
     private static FollowerCommand TruncateOrAppendCommand(

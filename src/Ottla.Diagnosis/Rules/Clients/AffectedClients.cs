@@ -31,7 +31,7 @@ internal sealed class AffectedClients(ClientIncident[] incidents)
 
     public IncidentCause Cause => Latest.Cause;
 
-    /// <summary>Whether the clients' NOT_ENOUGH_REPLICAS stands for an error of their transaction coordinator.</summary>
+    /// <summary>Whether NOT_ENOUGH_REPLICAS stands for an error of the transaction coordinator.</summary>
     public bool LacksTransactionCoordinator => UnverifiedTransaction.IsNamedIn(Latest.Detail);
 
     public long Count => incidents.Sum(incident => incident.Count);
