@@ -19,6 +19,7 @@ namespace Ottla.Broker.Coordination.Streams;
 /// subtopologies that write to it.
 /// </item>
 /// <item>Copartitioned topics must have equal sizes, so repartition topics without a set size are adjusted.</item>
+/// <item>Some repartition topics that exist keep another size (<see cref="ExistingRepartitionSizes"/>).</item>
 /// <item>
 /// A subtopology has one task for each partition of its largest input topic, and its changelog topics have as many
 /// partitions.
@@ -50,6 +51,7 @@ internal sealed class ConfiguredTopology
             return;
         if (!TryAlignCopartitionedTopics())
             return;
+        ExistingRepartitionSizes.Accept(topology, topics, _partitionCounts);
         if (!TryCountTasksAndSizeChangelogs())
             return;
 
@@ -127,14 +129,12 @@ internal sealed class ConfiguredTopology
     private bool TrySizeRepartitionTopics()
     {
         const string failed = "Failed to compute number of partitions for all repartition topics";
-        var repartitionSources = Topology
-            .Subtopologies.SelectMany(static subtopology => subtopology.RepartitionSourceTopics)
-            .ToList();
+        var repartitionSources = Topology.RepartitionTopics().ToList();
 
         // A partition count of 0 means that the topology leaves the count to the broker.
         foreach (var topic in repartitionSources.Where(static topic => topic.Partitions > 0))
             _partitionCounts.TryAdd(topic.Name, topic.Partitions);
-        var writersByTopic = SubtopologiesBySinkTopic();
+        var writersByTopic = Topology.SubtopologiesBySinkTopic();
         var unsized = repartitionSources
             .Select(static topic => topic.Name)
             .Where(name => !_partitionCounts.ContainsKey(name))
@@ -168,15 +168,6 @@ internal sealed class ConfiguredTopology
         IEnumerable<int> InputPartitionCounts(string topic) =>
             writersByTopic[topic].SelectMany(static writer => writer.InputTopics()).Select(PartitionCountOf);
     }
-
-    /// <summary>Returns the subtopologies that write to each repartition topic.</summary>
-    private ILookup<string, StreamsGroupTopologyValue.Subtopology> SubtopologiesBySinkTopic() =>
-        Topology
-            .Subtopologies.SelectMany(
-                static subtopology => subtopology.RepartitionSinkTopics,
-                static (subtopology, sink) => (subtopology, sink)
-            )
-            .ToLookup(static pair => pair.sink, static pair => pair.subtopology);
 
     private bool TryAlignCopartitionedTopics()
     {

@@ -46,6 +46,21 @@ internal static class Topologies
             subtopology.RepartitionSourceTopics.Concat(subtopology.StateChangelogTopics)
         );
 
+    public static IEnumerable<StreamsGroupTopologyValue.TopicInfo> RepartitionTopics(
+        this StreamsGroupTopologyValue topology
+    ) => topology.Subtopologies.SelectMany(static subtopology => subtopology.RepartitionSourceTopics);
+
+    /// <summary>Returns the subtopologies that write to each repartition topic.</summary>
+    public static ILookup<string, StreamsGroupTopologyValue.Subtopology> SubtopologiesBySinkTopic(
+        this StreamsGroupTopologyValue topology
+    ) =>
+        topology
+            .Subtopologies.SelectMany(
+                static subtopology => subtopology.RepartitionSinkTopics,
+                static (subtopology, sink) => (subtopology, sink)
+            )
+            .ToLookup(static pair => pair.sink, static pair => pair.subtopology);
+
     public static IEnumerable<string> SourceTopics(this StreamsGroupTopologyValue topology) =>
         topology.Subtopologies.SelectMany(static subtopology => subtopology.SourceTopics).Distinct();
 
