@@ -151,8 +151,7 @@ internal static class StreamsGroupDescriber
             ],
             TaskOffsets = [.. offsets.Offsets.Select(DescribeTaskOffset)],
             TaskEndOffsets = [.. offsets.EndOffsets.Select(DescribeTaskOffset)],
-            // A member owns a task until it has revoked it.
-            Assignment = DescribeAssignment(new TaskSet([.. member.Assigned.Tasks, .. member.PendingRevocation.Tasks])),
+            Assignment = DescribeAssignment(new TaskSet(member.HeldTasks())),
             TargetAssignment = DescribeAssignment(group.TargetOf(member.Id)),
         };
     }

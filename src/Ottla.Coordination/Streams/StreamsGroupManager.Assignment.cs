@@ -325,8 +325,11 @@ internal sealed partial class StreamsGroupManager
         if (!reconciled.Assigned.IsSameAs(existing.Assigned))
             return true;
 
-        // The member reports a task that is not assigned to it.
-        return heartbeat.OwnedTasks is { } owned && !owned.Tasks.All(reconciled.Assigned.Contains);
+        // The member reports other tasks than those assigned to it, so it may have missed a response within its epoch.
+        if (heartbeat.OwnedTasks is not { } owned)
+            return false;
+
+        return owned.Tasks.Count != reconciled.Assigned.Tasks.Count || !owned.Tasks.All(reconciled.Assigned.Contains);
     }
 
     private static StreamsGroupHeartbeatResponse BuildResponse(ValidHeartbeat heartbeat, StreamsMember reconciled)

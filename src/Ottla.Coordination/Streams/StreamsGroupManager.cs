@@ -220,12 +220,15 @@ internal sealed partial class StreamsGroupManager(GroupTable table)
 
     /// <summary>
     /// A member that sends its previous epoch has missed a response. It need not be fenced if all the tasks that it
-    /// reports are still assigned to it.
+    /// reports are still assigned to it. That response may have changed the role of a task that was not active.
     /// </summary>
     private static bool HasOnlyMissedResponse(StreamsMember member, int requestEpoch, TaskSet? owned)
     {
         var hasPreviousEpoch = requestEpoch == member.PreviousEpoch && requestEpoch < member.Epoch;
-        return hasPreviousEpoch && owned is not null && owned.Tasks.All(member.Assigned.Contains);
+        return hasPreviousEpoch && owned is not null && owned.Tasks.All(IsStillAssigned);
+
+        bool IsStillAssigned(AssignedTask task) =>
+            task.Role == TaskRole.Active ? member.Assigned.Contains(task) : member.Assigned.ContainsInAnyRole(task.Id);
     }
 
     private static GroupError? CheckJoiningMember(

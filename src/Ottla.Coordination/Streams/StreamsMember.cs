@@ -53,6 +53,12 @@ internal sealed record StreamsMember(string Id)
     /// <summary>Tasks that no other member gets until this one reports them revoked.</summary>
     public TaskSet PendingRevocation { get; init; } = TaskSet.Empty;
 
+    /// <summary>
+    /// The tasks that the member may be running. A task that it is revoking has its former role until it is released.
+    /// </summary>
+    public IEnumerable<AssignedTask> HeldTasks() =>
+        PendingRevocation.Tasks.Concat(Assigned.Tasks.Where(task => !PendingRevocation.ContainsInAnyRole(task.Id)));
+
     public static KeyValuePair<string, string>[] SortTags(IEnumerable<KeyValuePair<string, string>> tags) =>
         [.. tags.DistinctBy(static tag => tag.Key).OrderBy(static tag => tag.Key, StringComparer.Ordinal)];
 

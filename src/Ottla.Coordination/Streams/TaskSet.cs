@@ -50,6 +50,12 @@ internal sealed class TaskSet
         return index >= 0 ? _tasks[index] : null;
     }
 
+    /// <summary>Finds a task in any role. The active role comes first.</summary>
+    public AssignedTask? Find(TaskId id) =>
+        Find(id, TaskRole.Active) ?? Find(id, TaskRole.Standby) ?? Find(id, TaskRole.Warmup);
+
+    public bool ContainsInAnyRole(TaskId id) => Find(id) is not null;
+
     /// <summary>Whether the set has this task in the same role, whatever its epoch.</summary>
     public bool Contains(AssignedTask task) => Find(task.Id, task.Role) is not null;
 
