@@ -1,3 +1,4 @@
+using Ottla.Broker.Coordination.Streams.Assignor;
 using Ottla.Protocol.CoordinatorRecords;
 using Ottla.Protocol.Messages;
 

@@ -1,4 +1,5 @@
 using Ottla.Broker.Coordination.Shards;
+using Ottla.Broker.Coordination.Streams.Assignor;
 using Ottla.Configuration.Definitions;
 using Ottla.Configuration.Settings;
 using Ottla.Protocol.CoordinatorRecords;
@@ -242,18 +243,13 @@ internal sealed partial class StreamsGroupManager
 
         AssignorInput InputOf(StreamsMember groupMember)
         {
-            // A member's task offsets show which tasks it has local state for. The sender's latest offsets are not in
-            // the group yet.
+            // The sender's latest offsets are not in the group yet.
             var isSender = groupMember.Id == heartbeat.UpdatedMember.Id;
             var offsetsInRequest = isSender ? heartbeat.Request.TaskOffsets : null;
             var offsets = offsetsInRequest
                 ?? group.ReportedOffsets.GetValueOrDefault(groupMember.Id, TaskOffsets.None).Offsets;
-            var previous = group.TargetOf(isSender ? heartbeat.StoredMemberId : groupMember.Id);
-            return new AssignorInput(
-                groupMember,
-                previous,
-                offsets.Select(static offset => new TaskId(offset.SubtopologyId, offset.Partition))
-            );
+            var storedId = isSender ? heartbeat.StoredMemberId : groupMember.Id;
+            return new AssignorInput(groupMember, group.TargetAssignment.GetValueOrDefault(storedId), offsets);
         }
     }
 
