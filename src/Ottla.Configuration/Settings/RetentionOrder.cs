@@ -9,7 +9,7 @@ internal sealed record RetentionOrderViolation(string Name, long Value, string R
 
     /// <summary>For brokers' defaults that are already in effect.</summary>
     public string Warning =>
-        $"{Message.TrimEnd('.')}. A tiered topic that inherits this default can be neither created nor altered.";
+        $"{Message.TrimEnd('.')}. Requests to create or alter a tiered topic that inherits it may be refused.";
 }
 
 /// <summary>
