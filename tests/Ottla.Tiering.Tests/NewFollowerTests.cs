@@ -1,4 +1,5 @@
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Platform;
 using static Ottla.Tiering.Tests.TieredTopic;
 
 namespace Ottla.Tiering.Tests;
@@ -38,6 +39,31 @@ public sealed class NewFollowerTests
         await topic.MoveTo(2);
 
         Assert.Equal(0, await topic.OffsetAt(EarliestLocal));
+        await topic.AssertReadable();
+    }
+
+    [Theory]
+    [InlineData(false, 21)]
+    [InlineData(true, 0)]
+    public async Task A_new_follower_recovers_from_a_full_disk_while_it_skips(bool doesStoreFailThen, int firstLocal)
+    {
+        await using var cluster = await TieredCluster.Start(2, (SkipsTiered, "true"));
+        var topic = await CreateTiered(cluster);
+        var hasFailed = false;
+        cluster.Kafka.Brokers[1].Node.BeforeFileCall = call =>
+        {
+            if (hasFailed && doesStoreFailThen && call.Path.StartsWith(cluster.Root, StringComparison.Ordinal))
+                throw new IOException("The store is down.");
+            if (hasFailed || !call.Path.Contains($"{Partition}/leader-epoch-checkpoint"))
+                return;
+            hasFailed = true;
+            throw DiskFault.Full(call.Path);
+        };
+
+        await topic.MoveTo(2);
+
+        Assert.True(hasFailed);
+        Assert.Equal((0, firstLocal), (await topic.OffsetAt(Earliest), await topic.OffsetAt(EarliestLocal)));
         await topic.AssertReadable();
     }
 

@@ -204,6 +204,12 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
                 hosted.HighWatermark = log.LogEndOffset;
                 hosted.Directory.HasNewLogStarts = true;
                 return ErrorCode.None;
+            case FollowerAction.Append when log.State.ActiveSegment.IsDeleted:
+                // A full disk has interrupted a restart of the log. Its segments are gone, and it may already have the
+                // epochs of the remote records, so it can only start over.
+                log.TruncateFullyAndStartAt(Offset.Zero);
+                hosted.HighWatermark = Offset.Zero;
+                return ErrorCode.None;
             default:
                 return ApplyAppend(command, hosted, log, batchBuffer);
         }

@@ -324,6 +324,9 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
                 MarkChanged(partition);
                 break;
             default:
+                // The local disk may have space for the next attempt to skip tiered records.
+                if (command.NeedsRemotePrefix)
+                    partition.HasChosenStart = false;
                 BackOff(partition, outcome.Error, nowMs);
                 break;
         }
