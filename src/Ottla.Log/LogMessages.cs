@@ -85,6 +85,14 @@ internal static partial class LogMessages
     )]
     public static partial void CopyingAgain(ILogger logger, string partition);
 
+    [LoggerMessage(
+        3311,
+        LogLevel.Warning,
+        "{Directory}: tiering was turned off, so this replica no longer has the offsets {First} to {Last}. "
+            + "The partition loses them if this replica leads it, even after tiering is enabled again."
+    )]
+    public static partial void RemoteOnlyRecordsDropped(ILogger logger, string directory, long first, long last);
+
     [LoggerMessage(3007, LogLevel.Information, "{Directory}: truncated to offset {Offset}.")]
     public static partial void Truncated(ILogger logger, string directory, long offset);
 

@@ -6,8 +6,10 @@ namespace Ottla.Tiering.Tests;
 
 public sealed class DeletionTests
 {
-    [Fact]
-    public async Task Enabling_tiering_again_while_its_deletion_waits_loses_no_local_record()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Enabling_tiering_again_while_its_deletion_waits_loses_no_local_record(bool resetsSwitchFirst)
     {
         await using var cluster = await TieredCluster.Start(1, ("remote.log.manager.expiration.thread.pool.size", "1"));
         var topic = cluster.Topic;
@@ -37,6 +39,8 @@ public sealed class DeletionTests
         (
             await topic.Alter(("remote.storage.enable", "false"), ("remote.log.delete.on.disable", "true"))
         ).ThrowIfFailed();
+        if (resetsSwitchFirst)
+            (await topic.Alter(("remote.log.delete.on.disable", "false"))).ThrowIfFailed();
         await TestWait.Until(() => NextProducerId() > before);
         (await topic.Alter(("remote.storage.enable", "true"), ("local.retention.bytes", "1"))).ThrowIfFailed();
         await TestWait.Until(() => topic.OffsetAt(EarliestLocal), start => start == 21);

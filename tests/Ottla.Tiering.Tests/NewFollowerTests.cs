@@ -68,6 +68,20 @@ public sealed class NewFollowerTests
     }
 
     [Fact]
+    public async Task Turning_tiering_off_reports_the_records_that_a_replica_has_skipped()
+    {
+        await using var cluster = await TieredCluster.Start(2, (SkipsTiered, "true"));
+        var topic = await CreateTiered(cluster);
+        await topic.MoveTo(2);
+
+        var result = await topic.Alter(("remote.storage.enable", "false"), ("remote.log.delete.on.disable", "true"));
+
+        result.ThrowIfFailed();
+        await TestWait.Until(() => cluster.Log.Contains("this replica no longer has the offsets 0 to 20"));
+        await topic.AssertReadable(from: 21);
+    }
+
+    [Fact]
     public async Task A_new_follower_copies_a_log_that_has_no_remote_segment_yet()
     {
         await using var cluster = await TieredCluster.Start(2, (SkipsTiered, "true"));

@@ -76,10 +76,13 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
             if (value.IsTiered)
                 return;
 
-            var hasRemoteOnlyRecords = LogStartOffset < LocalLogStartOffset;
+            var (start, localStart) = (LogStartOffset, LocalLogStartOffset);
             SetRemoteLogStartOffset(NoRemoteStart);
-            if (hasRemoteOnlyRecords)
-                HasStartMovedSinceEpochFlush = true;
+            if (start >= localStart)
+                return;
+
+            HasStartMovedSinceEpochFlush = true;
+            LogMessages.RemoteOnlyRecordsDropped(Context.Logger, Folder.Path, start, localStart - 1);
         }
     }
 
