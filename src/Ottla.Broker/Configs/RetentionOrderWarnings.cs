@@ -5,8 +5,8 @@ using Ottla.Configuration.Settings;
 namespace Ottla.Broker.Configs;
 
 /// <summary>
-/// Warns of stored defaults that break the <see cref="RetentionOrder"/>, as earlier releases have accepted them. Used
-/// by the loop that applies metadata.
+/// Warns of stored defaults that break the <see cref="RetentionOrder"/> on this broker. Used by the loop that applies
+/// metadata.
 /// </summary>
 /// <param name="initial">The config of the properties, whose violations the start has already logged.</param>
 internal sealed partial class RetentionOrderWarnings(EffectiveConfig initial, ILogger log)

@@ -54,7 +54,7 @@ internal abstract class CopyTool(Source source) : IAsyncDisposable
 
     public Task<ToolRun> RunUntilSuccess() => TestWait.Until(Run, run => run.Status == 0);
 
-    /// <summary>Records that the source has acknowledged during the last run are optional in the copy.</summary>
+    /// <summary>The copy may lack the records that the source acknowledged while the tool was running.</summary>
     /// <param name="run">The last run, for the failure message.</param>
     public async Task AssertCopyEqualsSource(ToolRun run)
     {

@@ -60,7 +60,7 @@ internal sealed class FollowedPartition(FollowKey key)
     /// <summary>The high watermark from the leader's last response.</summary>
     public Offset LeaderHighWatermark { get; set; }
 
-    /// <summary>Whether it is decided in this epoch if the log skips tiered records.</summary>
+    /// <summary>Whether the follower has decided in this epoch to skip or to copy the tiered records.</summary>
     public bool HasChosenStart { get; set; }
 
     /// <summary>The number of committed records that this replica has not fetched yet.</summary>

@@ -90,7 +90,7 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
 
     /// <summary>
     /// Returns whether a partition should try <see cref="FollowerAction.SkipTiered"/> before it appends its first
-    /// records. It is called once in each leader epoch, so a failed attempt is not repeated.
+    /// records. It is called once in each leader epoch, and again if the local disk has made an attempt fail.
     /// </summary>
     public Func<FollowKey, bool>? MaySkipTiered { get; init; }
 
