@@ -28,7 +28,7 @@ internal sealed class ProcessMetrics : IMetricSource
     private double? _idleRatio;
     private IReadOnlyList<(string Name, long Value)> _ioCounters = [];
 
-    /// <param name="transport">Reports the busy time of the network thread.</param>
+    /// <param name="transport">Reports the busy time of the network threads.</param>
     /// <param name="time">The clock.</param>
     /// <param name="openFilesMax">Files and sockets that the process may have open.</param>
     /// <param name="clusterId">The ID of the node's cluster.</param>
@@ -93,18 +93,18 @@ internal sealed class ProcessMetrics : IMetricSource
             Metric.Gauge("process_max_fds", "Limit on open file descriptors (files and sockets).", () => openFilesMax),
             Metric.Gauge(
                 MBeanTypes.SocketServer.Value("NetworkProcessorAvgIdlePercent"),
-                "Fraction of time (0 to 1) that the network thread was idle since the last scrape.",
+                "Fraction of time (0 to 1) that the network threads, one per processor, were idle since the last scrape.",
                 AddIdleRatio
             ),
             // Under a rules file, the rates of the following meter take its place.
             Metric.Gauge(
                 new MetricName("kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent", MBeans: []),
-                "Fraction of time (0 to 1) that the network thread, which also handles requests, was idle since the last scrape.",
+                "Fraction of time (0 to 1) that the network threads, which also handle requests, were idle since the last scrape.",
                 AddIdleRatio
             ),
             Metric.Counter(
                 MBeanTypes.KafkaRequestHandlerPool.TimeMeter("RequestHandlerAvgIdlePercent"),
-                "Time that the network thread, which also handles requests, was idle, in nanoseconds.",
+                "Average time that the network threads, which also handle requests, were idle, in nanoseconds.",
                 samples =>
                 {
                     if (transport.Busy is { } busy)

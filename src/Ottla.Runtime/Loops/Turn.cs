@@ -14,8 +14,8 @@ namespace Ottla.Runtime.Loops;
 /// </para>
 /// <para>
 /// At the end, the batched work (<see cref="AtEnd"/>) runs first, and then the continuations (<see cref="Resume"/>).
-/// Only the turn's own thread adds to these queues. If that thread blocks, another thread runs the remaining items with
-/// <see cref="RunNextDeferredItem"/>, so items may run concurrently.
+/// Only the turn's own thread adds to these queues. If that thread blocks or falls behind, other threads run the remaining
+/// items with <see cref="RunNextDeferredItem"/>, so items may run concurrently.
 /// </para>
 /// <para>
 /// A thread reuses one instance for all its turns. Code gets it from its connection
@@ -42,6 +42,8 @@ public sealed class Turn
 
     /// <summary>Await this to continue after the turn's batched work.</summary>
     public TurnEnd Ended => new(this);
+
+    internal int DeferredCount => _pendingCount;
 
     internal bool HasDeferredWork => _pendingCount > 0;
 

@@ -30,7 +30,9 @@ public interface ITransport
     /// </summary>
     ValueTask<IReadOnlyList<string>> AddressesOf(string host) => new([host]);
 
-    /// <summary>The CPU time of the thread that polls the connections, or null if the transport has none.</summary>
+    /// <summary>
+    /// The time that the polling threads have been busy, divided by their maximum number. Null if there are none.
+    /// </summary>
     TimeSpan? Busy => null;
 }
 
@@ -75,6 +77,11 @@ public interface IByteStream : IDisposable
 
     /// <summary>The total bytes sent and received, which shows whether the connection makes progress.</summary>
     long Moved { get; }
+
+    /// <summary>
+    /// About how many bytes have arrived and are not received yet, or 0 if that is unknown. Any thread may read it.
+    /// </summary>
+    int AvailableBytes => 0;
 
     /// <summary>Receives bytes into a non-empty buffer. Returns 0 once the peer has closed.</summary>
     /// <exception cref="ConnectionLostException">The connection broke or was closed here.</exception>

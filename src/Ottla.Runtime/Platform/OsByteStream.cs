@@ -57,6 +57,21 @@ internal sealed class OsByteStream : IByteStream
     /// <summary>The total bytes sent and received.</summary>
     public long Moved => Volatile.Read(ref _bytesTransferred);
 
+    public int AvailableBytes
+    {
+        get
+        {
+            try
+            {
+                return _socket.Available;
+            }
+            catch (Exception closed) when (closed is SocketException or ObjectDisposedException)
+            {
+                return 0;
+            }
+        }
+    }
+
     public CancellationToken PeerClosed
     {
         get

@@ -16,6 +16,9 @@ public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
 {
     private const string InlineCompletionsVariable = "DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS";
 
+    /// <summary>Fixes the number of polling threads, so that tests on a small machine can find races.</summary>
+    private const string ForcedThreadsVariable = "FORCE_OTTLA_POLLING_THREADS";
+
     /// <summary>The poller's system calls assume a 64-bit off_t and time_t.</summary>
     private readonly bool _usesOwnPoller = polls && OperatingSystem.IsLinux() && Environment.Is64BitProcess;
 
@@ -136,8 +139,7 @@ public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
         }
     }
 
-    /// <summary>The CPU time of the main polling thread, or null if the epoll poller is not in use.</summary>
-    public TimeSpan? Busy => _poller?.PrimaryCpuTime;
+    public TimeSpan? Busy => _poller?.AverageBusyTime;
 
     public void Dispose()
     {
@@ -151,10 +153,17 @@ public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
         lock (_lock)
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
-
-            // The poller has one main thread, and may start a helper thread for each other core.
-            return _poller ??= new Poller(helpersMax: Math.Max(1, Environment.ProcessorCount - 1));
+            return _poller ??= StartPoller();
         }
+    }
+
+    /// <summary>The number of processors takes a container's CPU quota into account.</summary>
+    private static Poller StartPoller()
+    {
+        var isForced = int.TryParse(Environment.GetEnvironmentVariable(ForcedThreadsVariable), out var forcedCount);
+        return isForced && forcedCount > 0
+            ? new Poller(threadsMin: forcedCount, threadsMax: forcedCount)
+            : new Poller(threadsMin: 1, threadsMax: Environment.ProcessorCount);
     }
 
     private IServerSocket Bind(IPEndPoint address, int backlog, TcpOptions options)

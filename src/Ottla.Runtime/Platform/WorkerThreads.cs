@@ -10,6 +10,7 @@ namespace Ottla.Runtime.Platform;
 /// It is thread-safe. The callers bound the queue. An exception in the work ends the process.
 /// Only one thread is being woken at a time, and it wakes the next if more work waits. If a running thread takes that
 /// work first, no further wake-up is needed.
+/// If the operating system refuses a thread, the existing ones do the work, and the next post tries again.
 /// </remarks>
 internal sealed class WorkerThreads(string name, int threadsMax)
 {
@@ -27,11 +28,40 @@ internal sealed class WorkerThreads(string name, int threadsMax)
     private bool _isWaking;
     private bool _stopsWhenIdle;
 
-    /// <summary>Runs the work on a worker thread. If all threads are busy, the work is queued.</summary>
-    public void Post(Action work) => Post(work, mayQueue: true);
+    /// <summary>Raised with the threads' name, under a lock, if the operating system has refused a thread.</summary>
+    public static event Action<string>? StartFailed;
 
-    /// <summary>Runs the work on a worker thread. If all threads are busy, it returns false instead.</summary>
-    public bool TryPost(Action work) => Post(work, mayQueue: false);
+    /// <summary>Tests replace it, to refuse threads.</summary>
+    public Action<Thread> StartThread { get; init; } = static thread => thread.UnsafeStart();
+
+    /// <summary>Runs the work on a worker thread. If all threads are busy, the work is queued.</summary>
+    public void Post(Action work)
+    {
+        WakeSignal? sleeper;
+        lock (_gate)
+        {
+            _queue.Enqueue(work);
+            if (!TryProvideThread(out sleeper) && _threadCount == 0)
+                BorrowPoolThread();
+        }
+
+        sleeper?.Release();
+    }
+
+    /// <summary>Runs the work on a worker thread. If no thread is available, it returns false instead.</summary>
+    public bool TryPost(Action work)
+    {
+        WakeSignal? sleeper;
+        lock (_gate)
+        {
+            if (_busyThreadCount + _queue.Count >= threadsMax || !TryProvideThread(out sleeper))
+                return false;
+            _queue.Enqueue(work);
+        }
+
+        sleeper?.Release();
+        return true;
+    }
 
     /// <summary>From now on a thread ends as soon as it has no work.</summary>
     public void StopWhenIdle()
@@ -45,47 +75,71 @@ internal sealed class WorkerThreads(string name, int threadsMax)
         }
     }
 
-    private bool Post(Action work, bool mayQueue)
+    /// <summary>
+    /// Makes sure that a thread will look at the queue, and returns false if that needs a thread that cannot start. The
+    /// caller must hold the lock.
+    /// </summary>
+    /// <param name="sleeper">
+    /// What the caller must release after the lock. It is the most recently active thread, so that surplus threads
+    /// reach their idle limit.
+    /// </param>
+    private bool TryProvideThread(out WakeSignal? sleeper)
     {
-        lock (_gate)
+        sleeper = null;
+        if (_isWaking)
+            return true;
+
+        if (_sleeping.Count > 0)
         {
-            if (!mayQueue && _busyThreadCount + _queue.Count >= threadsMax)
-                return false;
-            _queue.Enqueue(work);
+            sleeper = _sleeping[^1];
+            _sleeping.RemoveAt(_sleeping.Count - 1);
+            _isWaking = true;
+            return true;
         }
 
-        WakeIfNeeded();
+        return _threadCount == threadsMax || TryStartThread();
+    }
+
+    /// <summary>The caller must hold the lock, so that no post relies on a thread that then fails to start.</summary>
+    private bool TryStartThread()
+    {
+        try
+        {
+            StartThread(new Thread(Run) { IsBackground = true, Name = name });
+        }
+        catch (Exception refusal) when (refusal is OutOfMemoryException or ThreadStartException)
+        {
+            StartFailed?.Invoke(name);
+            return false;
+        }
+
+        _threadCount++;
+        _isWaking = true;
         return true;
     }
 
-    /// <summary>
-    /// Wakes or starts a thread for queued work. It wakes the most recently active thread, so that surplus threads
-    /// reach their idle limit.
-    /// </summary>
-    private void WakeIfNeeded()
+    /// <summary>Lets a thread of .NET's pool empty the queue. The caller must hold the lock.</summary>
+    private void BorrowPoolThread()
     {
-        WakeSignal? sleeper = null;
-        lock (_gate)
+        _threadCount++;
+        ThreadPool.UnsafeQueueUserWorkItem(static workers => workers.RunUntilIdle(), this, preferLocal: false);
+    }
+
+    private void RunUntilIdle()
+    {
+        while (true)
         {
-            var areAllThreadsBusy = _sleeping.Count == 0 && _threadCount == threadsMax;
-            if (_queue.Count == 0 || _isWaking || areAllThreadsBusy)
+            if (TryRunNext())
+                continue;
+
+            lock (_gate)
+            {
+                if (_queue.Count > 0)
+                    continue;
+                _threadCount--;
                 return;
-            _isWaking = true;
-            if (_sleeping.Count == 0)
-            {
-                _threadCount++;
-            }
-            else
-            {
-                sleeper = _sleeping[^1];
-                _sleeping.RemoveAt(_sleeping.Count - 1);
             }
         }
-
-        if (sleeper is not null)
-            sleeper.Release();
-        else
-            new Thread(Run) { IsBackground = true, Name = name }.UnsafeStart();
     }
 
     private void Run()
@@ -104,16 +158,20 @@ internal sealed class WorkerThreads(string name, int threadsMax)
     private bool TryRunNext()
     {
         Action? work;
+        WakeSignal? sleeper = null;
         lock (_gate)
         {
             if (!_queue.TryDequeue(out work))
                 return false;
             _busyThreadCount++;
             Invariant.That(_busyThreadCount <= _threadCount && _threadCount <= threadsMax);
+
+            // The work may block, so first wake another thread for the rest of the queue.
+            if (_queue.Count > 0)
+                TryProvideThread(out sleeper);
         }
 
-        // The work may block, so first wake another thread for the rest of the queue.
-        WakeIfNeeded();
+        sleeper?.Release();
         work();
         lock (_gate)
             _busyThreadCount--;

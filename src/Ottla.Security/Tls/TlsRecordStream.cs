@@ -17,6 +17,9 @@ internal sealed class TlsRecordStream(IByteStream connection) : SequentialStream
     private const int IdleInputBytes = 2 << 10;
     private const int BulkInputBytes = 128 << 10;
 
+    /// <summary>What SslStream may have read ahead.</summary>
+    private const int ReadAheadBytesMax = 32 << 10;
+
     private const byte AlertContentType = 21;
     private const byte HandshakeContentType = 22;
 
@@ -25,6 +28,7 @@ internal sealed class TlsRecordStream(IByteStream connection) : SequentialStream
     private byte[]? _bulkInput;
     private Memory<byte> _unreadInput;
     private bool _lastReceiveFilledBuffer;
+    private volatile bool _isReceiving;
 
     // Output that waits for Send.
     private readonly Lock _outputGate = new();
@@ -39,6 +43,12 @@ internal sealed class TlsRecordStream(IByteStream connection) : SequentialStream
 
     /// <summary>Whether the peer has sent any part of a handshake.</summary>
     public bool HasReceivedHandshakeBytes { get; private set; }
+
+    /// <summary>
+    /// An upper bound on the plaintext that can be read without the connection. While SslStream waits for the
+    /// connection, it has no complete record.
+    /// </summary>
+    public int BufferedBytesMax => _isReceiving ? 0 : _unreadInput.Length + ReadAheadBytesMax;
 
     /// <summary>Bytes that wait for <see cref="Send"/>.</summary>
     public int UnsentBytes => _outputBytes;
@@ -109,7 +119,9 @@ internal sealed class TlsRecordStream(IByteStream connection) : SequentialStream
     private async ValueTask<int> Receive(Memory<byte> buffer)
     {
         var receiveBuffer = NextInputBuffer();
+        _isReceiving = true;
         var count = await connection.Receive(receiveBuffer).ConfigureAwait(false);
+        _isReceiving = false;
         _unreadInput = receiveBuffer.AsMemory(0, count);
         _lastReceiveFilledBuffer = count == receiveBuffer.Length;
         if (count > 0 && HandshakeWorkers is { } workers)

@@ -74,6 +74,8 @@ public sealed class TlsStream : IByteStream
     /// <summary>The encrypted bytes that the underlying connection has transferred.</summary>
     public long Moved => _connection.Moved;
 
+    public int AvailableBytes => _connection.AvailableBytes + _recordStream.BufferedBytesMax;
+
     /// <summary>Whether the peer has sent any part of a handshake.</summary>
     public bool HasReceived => _recordStream.HasReceivedHandshakeBytes;
 

@@ -19,6 +19,8 @@ internal abstract class ForwardingStream(IByteStream inner) : IByteStream
 
     public long Moved => inner.Moved;
 
+    public int AvailableBytes => inner.AvailableBytes;
+
     public virtual ValueTask<int> Receive(Memory<byte> buffer) => inner.Receive(buffer);
 
     public virtual ValueTask Send(ReadOnlyMemory<byte> bytes, bool more = false) => inner.Send(bytes, more);

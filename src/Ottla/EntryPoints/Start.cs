@@ -108,6 +108,7 @@ internal static class Start
         using var labDisk = LabDisk.Of(settings);
         var disk = labDisk?.Files ?? files;
         using var pauses = CollectorTuning.Begin(logs.CreateLogger("GarbageCollector"));
+        using var refusedThreads = new RefusedThreadLog(logs.CreateLogger(nameof(Start)));
         var host = CreateHost(arguments, settings, disk, transport, logs, OnFatalError, otlp.IsEnabled) with
         {
             CollectionPauses = pauses,

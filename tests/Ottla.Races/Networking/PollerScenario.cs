@@ -17,7 +17,8 @@ internal static class PollerScenario
 
     public static void Run()
     {
-        using var poller = new Poller(helpersMax: Chance.Between(0, 2));
+        var threadsMax = Chance.Between(1, 4);
+        using var poller = new Poller(threadsMin: Chance.Between(1, threadsMax), threadsMax);
         var peers = Enumerable.Range(0, Chance.Between(2, 5)).Select(_ => new Peer(poller)).ToList();
         var echoes = peers.Select(peer => Echo(peer.ServerStream)).ToList();
 

@@ -9,7 +9,7 @@ internal sealed class Server(Endpoints endpoints) : IDisposable
 {
     private const int MemoryBytes = 16 << 20;
 
-    private readonly Poller _poller = new(helpersMax: 2);
+    private readonly Poller _poller = new(threadsMin: Chance.Between(1, 2), threadsMax: 3);
     private readonly CancellationTokenSource _stopping = new();
     private readonly RequestMemory _memory = new(MemoryBytes, Scheduler.Time, FailingLogger.Instance);
     private readonly List<(Connection Connection, Task Serving)> _connections = [];

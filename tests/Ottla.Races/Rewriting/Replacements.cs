@@ -152,11 +152,6 @@ internal static partial class Replacements
         return LinuxSocketCalls.EpollWait(epoll, events, eventsMax, timeoutMs: 0);
     }
 
-    /// <summary>The clock runs in half of the time, so that the poller is sometimes overloaded.</summary>
-    [Replaces(nameof(LinuxSocketCalls))]
-    public static long CpuNanoseconds(int _) =>
-        Math.Min((long)Scheduler.Time.Now.TotalNanoseconds % 40_000_000, 20_000_000);
-
     [Replaces(nameof(ThreadUsage))]
     public static TimeSpan OwnTimeSince(ref ThreadUsage _, ThreadUsage earlier, TimeSpan elapsed) => elapsed;
 

@@ -45,6 +45,32 @@ public sealed class WorkerThreadsTests
     }
 
     [Fact]
+    public void Work_runs_although_the_system_refuses_threads()
+    {
+        var isRefused = true;
+        var threads = new WorkerThreads("test", threadsMax: 4) { StartThread = StartUnlessRefused };
+        Assert.False(threads.TryPost(() => Assert.Fail("Refused work must not run.")));
+
+        var left = new CountdownEvent(100);
+        for (var i = 0; i < left.InitialCount; i++)
+            threads.Post(() => left.Signal());
+        Assert.True(left.Wait(_timeout));
+
+        isRefused = false;
+        var ran = new ManualResetEventSlim();
+        Assert.True(threads.TryPost(ran.Set));
+        Assert.True(ran.Wait(_timeout));
+        threads.StopWhenIdle();
+
+        void StartUnlessRefused(Thread thread)
+        {
+            if (isRefused)
+                throw new InsufficientMemoryException();
+            thread.UnsafeStart();
+        }
+    }
+
+    [Fact]
     public void A_signal_is_kept_for_one_wait()
     {
         var signal = new WakeSignal();

@@ -16,6 +16,12 @@ internal sealed partial class Descriptor : SafeHandleMinusOneIsInvalid
     public Descriptor(int number)
         : base(ownsHandle: true) => SetHandle(number);
 
+    private Descriptor(nint number, bool ownsHandle)
+        : base(ownsHandle) => SetHandle(number);
+
+    /// <summary>Returns the same descriptor with its own reference count. It does not keep this one open.</summary>
+    public Descriptor Borrow() => new(handle, ownsHandle: false);
+
     protected override bool ReleaseHandle() => Close((int)handle) == 0;
 
     [LibraryImport("libc", EntryPoint = "close")]
@@ -64,6 +70,9 @@ internal static partial class LinuxSocketCalls
     private const int TcpCorkOption = 3;
     private const int SockaddrIPv6Bytes = 28;
 
+    /// <summary>FIONREAD.</summary>
+    private const int CountUnreadBytes = 0x541B;
+
     private const int EpollCtlAdd = 1;
     private const int CloseOnExec = 0x80000;
     private const int NonBlocking = 0x800;
@@ -98,28 +107,11 @@ internal static partial class LinuxSocketCalls
         return (MemoryMarshal.Read<uint>(entry), MemoryMarshal.Read<long>(entry[EventDataOffset..]));
     }
 
-    /// <summary>
-    /// Returns the calling thread's CPU clock ID, derived from its thread ID as Linux does. Returns 0 if libc lacks
-    /// gettid (glibc before 2.30).
-    /// </summary>
-    public static int CpuClockOfThisThread()
-    {
-        try
-        {
-            // This is the kernel's encoding, in which 6 selects the per-thread scheduler clock.
-            return (~GetThreadId() << 3) | 6;
-        }
-        catch (EntryPointNotFoundException)
-        {
-            return 0;
-        }
-    }
-
-    /// <summary>Returns 0 if the clock is unknown or its thread has exited.</summary>
+    /// <summary>Returns 0 if the clock cannot be read.</summary>
     public static long CpuNanoseconds(int clock)
     {
         Span<long> time = stackalloc long[2];
-        if (clock == 0 || ClockGetTime(clock, time) != 0)
+        if (ClockGetTime(clock, time) != 0)
             return 0;
         var (seconds, nanoseconds) = (time[0], time[1]);
         return (seconds * 1_000_000_000) + nanoseconds;
@@ -167,6 +159,19 @@ internal static partial class LinuxSocketCalls
         return GetOption(socket, LevelSocket, SocketErrorOption, out var error, ref length) < 0
             ? Marshal.GetLastPInvokeError()
             : error;
+    }
+
+    /// <summary>Returns the number of bytes that a receive would find, or 0 if that is unknown.</summary>
+    public static int UnreadBytes(Descriptor socket)
+    {
+        try
+        {
+            return Control(socket, CountUnreadBytes, out var count) < 0 ? 0 : count;
+        }
+        catch (ObjectDisposedException)
+        {
+            return 0;
+        }
     }
 
     /// <summary>Detects a TCP self-connect, in which both ends have the same address and port.</summary>
@@ -246,8 +251,8 @@ internal static partial class LinuxSocketCalls
     [LibraryImport("libc", EntryPoint = "epoll_ctl", SetLastError = true)]
     private static partial int EpollCtl(Descriptor epoll, int operation, SafeHandle watched, ref byte epollEvent);
 
-    [LibraryImport("libc", EntryPoint = "gettid")]
-    private static partial int GetThreadId();
+    [LibraryImport("libc", EntryPoint = "ioctl")]
+    private static partial int Control(Descriptor socket, nuint request, out int value);
 
     [LibraryImport("libc", EntryPoint = "clock_gettime")]
     private static partial int ClockGetTime(int clock, Span<long> time);

@@ -75,6 +75,8 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
     /// <summary>The total bytes sent and received.</summary>
     public long Moved => Volatile.Read(ref _bytesReceived) + Volatile.Read(ref _bytesSent);
 
+    public int AvailableBytes => LinuxSocketCalls.UnreadBytes(_socket);
+
     /// <summary>
     /// The poller's current pass over the ready sockets, in which a handler can batch its work with that of other
     /// connections. Null if the caller does not run in that pass, or no other socket is ready.

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Runtime.InteropServices;
+using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Loops;
 
 namespace Ottla.Runtime.Platform.Polling;
@@ -11,22 +11,18 @@ namespace Ottla.Runtime.Platform.Polling;
 /// </summary>
 /// <remarks>
 /// <para>
-/// One thread, the primary, serves all sockets while it keeps up, because fewer threads find more sockets ready per
-/// call. If <see cref="PollerWatchdog"/> finds the primary overloaded, helper threads wait on the same epoll set for a
-/// while.
+/// One thread serves all sockets while it keeps up, because fewer threads find more sockets ready per call. Under more
+/// load, <see cref="PollerWatchdog"/> adds threads that wait on the same epoll set. No socket belongs to a thread.
 /// </para>
 /// <para>
-/// If a handler blocks a thread, another thread delivers the remaining events, and replaces a blocked primary. A socket
-/// with slow handlers is served by worker threads (<see cref="PolledSocket"/>).
+/// If a handler blocks a thread, another thread delivers its remaining events and takes its place. A socket with slow
+/// handlers is served by worker threads (<see cref="PolledSocket"/>).
 /// </para>
 /// </remarks>
 internal sealed class Poller : IDisposable
 {
-    /// <summary>Two watchdog periods, so that the next helper is requested before the current one stops.</summary>
-    private const int HelperDurationMs = 2 * PollerWatchdog.PeriodMs;
-
     /// <summary>
-    /// How long <see cref="Dispose"/> waits for the primary. An unbounded wait could deadlock, because the primary may
+    /// How long <see cref="Dispose"/> waits for the threads. An unbounded wait could deadlock, because one of them may
     /// be running a handler that waits for the disposing thread.
     /// </summary>
     private const int StopTimeoutMs = 1_000;
@@ -37,40 +33,53 @@ internal sealed class Poller : IDisposable
     /// </summary>
     private const int BlockedThreadsMax = 64;
 
+    /// <summary>Even one of many threads takes this many events at once, to share the cost of the call.</summary>
+    private const int EventsPerThreadMin = 4;
+
     /// <summary>The epoll ID of the eventfd that wakes the threads at shutdown. Socket IDs start at 1.</summary>
     private const long WakeUpId = 0;
 
     private readonly Descriptor _epoll = LinuxSocketCalls.NewEpoll();
     private readonly Descriptor _wakeUp = LinuxSocketCalls.NewEventFd();
+    private readonly Descriptor _helpRequest = LinuxSocketCalls.NewEventFd();
     private readonly ConcurrentDictionary<long, PolledSocket> _sockets = new();
-    private readonly WorkerThreads _pollingThreadPool = new("poller", Environment.ProcessorCount + BlockedThreadsMax);
-    private readonly WorkerThreads _slowHandlerPool = new(
-        "poller-worker",
-        Environment.ProcessorCount + BlockedThreadsMax
-    );
-    private readonly TaskCompletionSource _primaryStopped = new();
+    private readonly WorkerThreads _pollingThreadPool;
+    private readonly WorkerThreads _slowHandlerPool;
+    private readonly TaskCompletionSource _stopped = new();
     private readonly Lock _gate = new();
+    private readonly PollingSlots _slots;
     private readonly PollerWatchdog _watchdog;
-    private readonly int _helpersMax;
-    private int _helperCount;
-    private int _pollingThreadCount;
+    private readonly int _threadsMin;
+    private readonly int _threadsMax;
+    private int _runningThreadCount;
     private long _lastId;
     private volatile bool _stopping;
 
-    public Poller(int helpersMax)
+    /// <param name="threadsMin">More than 1 only to test for races.</param>
+    /// <param name="threadsMax">The number of processors. Blocked threads do not count.</param>
+    public Poller(int threadsMin, int threadsMax)
     {
-        _helpersMax = helpersMax;
-        _watchdog = new PollerWatchdog(StartHelper, TakeOverFromBlockedThread);
+        Invariant.That(threadsMin >= 1 && threadsMin <= threadsMax);
+        (_threadsMin, _threadsMax) = (threadsMin, threadsMax);
+        _pollingThreadPool = new("poller", threadsMax + BlockedThreadsMax);
+        _slowHandlerPool = new("poller-worker", threadsMax + BlockedThreadsMax);
+        _slots = new PollingSlots(threadsMin);
+        _watchdog = new PollerWatchdog(_slots, new ThreadCountPolicy(threadsMin, threadsMax), TryStartThread);
         LinuxSocketCalls.AddToEpollSet(_epoll, _wakeUp, WakeUpId, LinuxSocketCalls.EpollIn);
+        const uint eachWriteOnce = LinuxSocketCalls.EpollIn | LinuxSocketCalls.EdgeTriggered;
+        LinuxSocketCalls.AddToEpollSet(_epoll, _helpRequest, PollingThread.HelpRequestId, eachWriteOnce);
         _pollingThreadPool.Post(() =>
         {
             _watchdog.Start();
-            Poll(isPrimary: true, blockedThread: null);
+            Poll(threadToHelp: null);
         });
     }
 
-    /// <summary>The processor time of the primary thread.</summary>
-    public TimeSpan PrimaryCpuTime => _watchdog.PrimaryCpuTime;
+    /// <summary>The time that the threads have been busy, divided by their maximum number.</summary>
+    public TimeSpan AverageBusyTime => _watchdog.BusyTime / _threadsMax;
+
+    /// <summary>The number of threads that poll now.</summary>
+    public int ThreadCount => _slots.TakenCount;
 
     /// <summary>
     /// Registers a socket for edge-triggered events, and returns the ID to pass to <see cref="Remove"/>.
@@ -125,98 +134,79 @@ internal sealed class Poller : IDisposable
         _slowHandlerPool.StopWhenIdle();
         // A caller inside a turn is a polling thread, and could be waiting for itself.
         if (Turn.Current is null)
-            _primaryStopped.Task.Wait(StopTimeoutMs);
+            _stopped.Task.Wait(StopTimeoutMs);
         foreach (var socket in _sockets.Values)
             socket.Target.Dispose();
     }
 
-    /// <summary>
-    /// Runs one polling thread: the primary, a temporary helper, or a thread that takes over from a blocked one.
-    /// </summary>
-    /// <param name="isPrimary">
-    /// Whether to poll until the poller stops or another thread replaces this one as the primary.
-    /// </param>
-    /// <param name="blockedThread">
-    /// A blocked thread, whose remaining events this thread delivers first.
-    /// </param>
-    /// <param name="helperDurationMs">
-    /// How long a thread that is not the primary polls. With 0, it only delivers the blocked thread's events.
-    /// </param>
-    private void Poll(bool isPrimary, PollingThread? blockedThread, int helperDurationMs = 0)
+    private bool TryStartThread(PollingThread? threadToHelp) => _pollingThreadPool.TryPost(() => Poll(threadToHelp));
+
+    /// <summary>Runs one polling thread, for as long as it has a slot.</summary>
+    /// <param name="threadToHelp">A thread whose remaining events and deferred work this one handles first.</param>
+    private void Poll(PollingThread? threadToHelp)
     {
         lock (_gate)
-            _pollingThreadCount++;
-        var thread = new PollingThread(_epoll, _sockets);
-        _watchdog.Add(thread, isPrimary);
-        if (blockedThread is not null)
-            thread.TakeOverFrom(blockedThread, _watchdog);
-        var startedAt = Stopwatch.GetTimestamp();
-        while (!_stopping)
+            _runningThreadCount++;
+        using var thread = new PollingThread(_epoll, _sockets, RequestHelp);
+        _slots.Add(thread);
+        if (threadToHelp is { HasWork: true })
         {
-            var keepsPolling = isPrimary
-                ? _watchdog.IsPrimary(thread)
-                : Stopwatch.GetElapsedTime(startedAt).TotalMilliseconds < helperDurationMs;
-            if (!keepsPolling)
-                break;
-            var eventCount = thread.WaitForEvents(isPrimary ? Timeout.Infinite : PollerWatchdog.PeriodMs);
-            thread.DeliverEvents(eventCount, _watchdog);
+            // Without a slot, the watchdog would start further threads meanwhile. This one helps in any case.
+            _slots.TryKeepOrTake(thread);
+            thread.Help(threadToHelp, _watchdog);
         }
 
-        _watchdog.Remove(thread);
-        OnThreadExit();
-        // A thread that is still the primary leaves the loop only when the poller stops.
-        var wasStillPrimary = _watchdog.TryClearPrimary(thread);
-        if (wasStillPrimary)
-            _primaryStopped.SetResult();
+        while (!_stopping && _slots.TryKeepOrTake(thread))
+            PollOnce(thread);
+        Remove(thread);
     }
 
-    /// <summary>
-    /// Closes the descriptors when the last polling thread exits. Closing the eventfd earlier would remove a wake-up
-    /// that a former primary may not have seen yet.
-    /// </summary>
-    private void OnThreadExit()
+    private void PollOnce(PollingThread thread)
     {
-        lock (_gate)
-        {
-            _pollingThreadCount--;
-            if (_pollingThreadCount > 0 || !_stopping)
-                return;
-            _epoll.Dispose();
-            _wakeUp.Dispose();
-        }
-    }
-
-    /// <summary>
-    /// Starts a temporary helper thread, unless the limit is reached. The watchdog calls it when the primary is
-    /// overloaded.
-    /// </summary>
-    private void StartHelper()
-    {
-        var isWithinLimit = Interlocked.Increment(ref _helperCount) <= _helpersMax;
-        var hasStarted = isWithinLimit && _pollingThreadPool.TryPost(RunHelper);
-        if (!hasStarted)
-            Interlocked.Decrement(ref _helperCount);
-    }
-
-    private void RunHelper()
-    {
-        Poll(isPrimary: false, blockedThread: null, HelperDurationMs);
-        Interlocked.Decrement(ref _helperCount);
-    }
-
-    /// <summary>
-    /// Starts a thread that delivers the remaining events of a blocked thread. If no thread is free, the watchdog's
-    /// next check retries.
-    /// </summary>
-    private void TakeOverFromBlockedThread(PollingThread thread)
-    {
-        // A blocked primary must always be replaced. A blocked helper matters only if it still has work to deliver.
-        if (!_watchdog.IsPrimary(thread) && !thread.HasWork)
+        // A thread takes only its share of a burst, and the kernel wakes the others for the rest. One of several threads
+        // waits for a limited time, so that it notices when it is no longer needed.
+        var threadCount = Math.Max(1, _slots.TakenCount);
+        var eventsMax = Math.Max(EventsPerThreadMin, PollingThread.EventsMax / threadCount);
+        var timeoutMs = threadCount <= _threadsMin ? Timeout.Infinite : PollerWatchdog.PeriodMs;
+        var eventCount = thread.WaitForEvents(eventsMax, timeoutMs);
+        if (eventCount == 0)
             return;
-        _pollingThreadPool.TryPost(() =>
+
+        thread.DeliverEvents(eventCount, _watchdog);
+        if (thread.IsHelpRequested && _slots.Busiest is { HasWork: true } busiest)
+            thread.Help(busiest, _watchdog);
+    }
+
+    /// <summary>Wakes one of the other threads that poll. It starts none, because that depends on the load.</summary>
+    private void RequestHelp()
+    {
+        if (_slots.TakenCount > 1 && !_stopping)
+            LinuxSocketCalls.Write(_helpRequest, 1, sizeof(long));
+    }
+
+    /// <summary>
+    /// Closes the descriptors when the last thread of a stopped poller exits. Closing the eventfd earlier would remove
+    /// a wake-up that another thread may not have seen yet.
+    /// </summary>
+    private void Remove(PollingThread thread)
+    {
+        _slots.Remove(thread);
+        lock (_gate)
         {
-            var replacesPrimary = _watchdog.TryClearPrimary(thread);
-            Poll(isPrimary: replacesPrimary, blockedThread: thread);
-        });
+            _runningThreadCount--;
+            if (!_stopping)
+                return;
+
+            if (_runningThreadCount == 0)
+            {
+                _epoll.Dispose();
+                _wakeUp.Dispose();
+                _helpRequest.Dispose();
+            }
+        }
+
+        // A blocked thread has no slot, so Dispose does not wait for it.
+        if (_slots.TakenCount == 0)
+            _stopped.TrySetResult();
     }
 }

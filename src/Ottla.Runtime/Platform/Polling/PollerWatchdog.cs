@@ -1,19 +1,25 @@
+using System.Diagnostics;
+
 namespace Ottla.Runtime.Platform.Polling;
 
-/// <summary>Checks every few milliseconds whether the threads that poll sockets keep up.</summary>
+/// <summary>
+/// Measures the load of the polling threads every few milliseconds, sets their number, and replaces blocked ones.
+/// </summary>
 /// <remarks>
-/// <para>The primary is the thread that normally serves all sockets. A turn is one pass over the ready sockets.</para>
-/// <para>
+/// The load counts all the time of a turn (one pass over the ready sockets), and not only its CPU time, because short
+/// waits for a disk hold up the other sockets just as much.
 /// The watchdog sleeps while all threads are idle. It has its own thread, because a pool thread would spin for more
 /// work after each check, which costs more than the check.
-/// </para>
 /// </remarks>
-/// <param name="onOverloaded">
-/// Called when one turn of the primary lasted a whole period, or the primary used a processor for nearly all of that
-/// time.
+/// <param name="tryStartThread">
+/// Starts a polling thread, which first helps the given thread to finish its turn. After a failure, the next check
+/// tries again.
 /// </param>
-/// <param name="onBlocked">Called for each thread that stayed in one handler for a whole period.</param>
-internal sealed class PollerWatchdog(Action onOverloaded, Action<PollingThread> onBlocked) : IDisposable
+internal sealed class PollerWatchdog(
+    PollingSlots slots,
+    ThreadCountPolicy policy,
+    Func<PollingThread?, bool> tryStartThread
+) : IDisposable
 {
     /// <summary>
     /// The interval between checks. A request that is stuck behind a blocked handler waits one to two periods before
@@ -21,82 +27,22 @@ internal sealed class PollerWatchdog(Action onOverloaded, Action<PollingThread> 
     /// </summary>
     public const int PeriodMs = 5;
 
-    /// <summary>90 % of a period.</summary>
-    private const long OverloadedCpuNanoseconds = PeriodMs * 900_000L;
-
     private readonly AutoResetEvent _workStarted = new(false);
-    private readonly Lock _gate = new();
-
-    /// <summary>The monitored threads. The array is copied on write, so that checks need no lock.</summary>
-    private volatile PollingThread[] _threads = [];
-    private PollingThread? _primary;
-    private int _primaryCpuClock;
-
-    /// <summary>
-    /// Added to the primary's CPU clock, so that the total continues when another thread becomes the primary. If former
-    /// primaries have used 10 s, and the new primary's clock already reads 3 s, this is 7 s.
-    /// </summary>
-    private long _cpuOffsetNanoseconds;
-    private long _cpuAtLastCheck;
+    private long _lastCheckAt;
+    private long _busyTicks;
     private volatile bool _isAwake;
     private volatile bool _stopping;
 
-    /// <summary>
-    /// The total CPU time that threads have used while they were the primary. Any thread may read it.
-    /// </summary>
-    public TimeSpan PrimaryCpuTime => TimeSpan.FromMicroseconds(PrimaryCpuNanoseconds / 1000);
-
-    private long PrimaryCpuNanoseconds
-    {
-        get
-        {
-            lock (_gate)
-                return _cpuOffsetNanoseconds + LinuxSocketCalls.CpuNanoseconds(_primaryCpuClock);
-        }
-    }
+    /// <summary>The sum of the times that all threads have spent in turns, unless they were blocked. Any thread.</summary>
+    public TimeSpan BusyTime => TimeSpan.FromTicks(Volatile.Read(ref _busyTicks));
 
     public void Start() => new Thread(Run) { IsBackground = true, Name = "poller-watch" }.Start();
-
-    /// <summary>Starts monitoring a polling thread. That thread itself must call this.</summary>
-    public void Add(PollingThread thread, bool isPrimary)
-    {
-        lock (_gate)
-        {
-            _threads = [.. _threads, thread];
-            if (!isPrimary)
-                return;
-            (_primary, _primaryCpuClock) = (thread, LinuxSocketCalls.CpuClockOfThisThread());
-            _cpuOffsetNanoseconds -= LinuxSocketCalls.CpuNanoseconds(_primaryCpuClock);
-        }
-    }
-
-    public void Remove(PollingThread thread)
-    {
-        lock (_gate)
-            _threads = Array.FindAll(_threads, other => other != thread);
-    }
-
-    /// <summary>Clears the primary if it is this thread, and returns whether it was.</summary>
-    public bool TryClearPrimary(PollingThread thread)
-    {
-        lock (_gate)
-        {
-            if (_primary != thread)
-                return false;
-            _cpuOffsetNanoseconds = PrimaryCpuNanoseconds;
-            _primary = null;
-            _primaryCpuClock = 0; // No clock, which reads as 0.
-            return true;
-        }
-    }
-
-    public bool IsPrimary(PollingThread thread) => Volatile.Read(ref _primary) == thread;
 
     /// <summary>Wakes the watchdog if it is sleeping.</summary>
     public void OnTurnStarted()
     {
-        // The caller has just incremented its turn counter. The barrier orders that write before the read of the flag.
-        // TryMarkAsleep clears the flag and then reads the counters, so at least one side sees the other's write.
+        // The caller has just incremented its progress counter. The barrier orders that write before the read of the
+        // flag. TryMarkAsleep clears the flag and then reads the counters, so at least one side sees the other's write.
         Interlocked.MemoryBarrier();
         if (_isAwake)
             return;
@@ -115,12 +61,14 @@ internal sealed class PollerWatchdog(Action onOverloaded, Action<PollingThread> 
         while (!_stopping)
         {
             _workStarted.WaitOne();
+            _lastCheckAt = Stopwatch.GetTimestamp();
             CheckUntilIdle();
         }
     }
 
     private void CheckUntilIdle()
     {
+        var idlePeriods = 0;
         while (true)
         {
             Thread.Sleep(PeriodMs);
@@ -128,41 +76,56 @@ internal sealed class PollerWatchdog(Action onOverloaded, Action<PollingThread> 
                 return;
 
             var isAnyThreadActive = Check();
-            if (!isAnyThreadActive && TryMarkAsleep())
+            idlePeriods = isAnyThreadActive ? 0 : idlePeriods + 1;
+            // Further threads leave only once the policy has forgotten the load.
+            var idlePeriodsNeeded = slots.Count == 1 ? 1 : ThreadCountPolicy.RememberedPeriods;
+            if (idlePeriods >= idlePeriodsNeeded && TryMarkAsleep())
                 return;
         }
     }
 
-    /// <summary>
-    /// Compares each thread's progress with the previous check, and reports blocked threads and overload. Returns
-    /// whether any thread has been active since that check.
-    /// </summary>
+    /// <summary>Returns whether any thread has been active since the previous check.</summary>
     private bool Check()
     {
-        var cpu = PrimaryCpuNanoseconds;
-        var isOverloaded = cpu - _cpuAtLastCheck >= OverloadedCpuNanoseconds;
-        var isActive = false;
-        _cpuAtLastCheck = cpu;
-        foreach (var thread in _threads)
-        {
-            var before = thread.CountsAtLastCheck;
-            thread.CountsAtLastCheck = (thread.TurnBoundaryCount, thread.ProgressCount);
-            var now = thread.CountsAtLastCheck;
+        var period = Stopwatch.GetElapsedTime(_lastCheckAt);
+        _lastCheckAt = Stopwatch.GetTimestamp();
 
-            // The counter is incremented at the start and at the end of each turn, so it is odd during a turn.
-            var isInTurn = int.IsOddInteger(now.TurnBoundaries);
-            var hasProgressed = now != before;
-            var isInSameTurn = isInTurn && now.TurnBoundaries == before.TurnBoundaries;
-            isActive |= isInTurn || hasProgressed;
-            if (isInTurn && !hasProgressed)
-                onBlocked(thread);
-            else if (isInSameTurn && IsPrimary(thread))
-                isOverloaded = true;
+        var busyTime = TimeSpan.Zero;
+        var isActive = false;
+        var startedCount = 0;
+        foreach (var thread in slots.Threads)
+        {
+            var activity = thread.TakeActivity();
+            isActive |= activity.IsInTurn || activity.HasProgressed;
+            var isBlocked = activity.IsInTurn && !activity.HasProgressed;
+            if (isBlocked)
+                slots.Free(thread);
+            else if (thread.HasSlot)
+                busyTime += activity.BusyTime;
+
+            if (isBlocked && thread.HasWork && tryStartThread(thread))
+                startedCount++;
         }
 
-        if (isOverloaded)
-            onOverloaded();
+        Volatile.Write(ref _busyTicks, _busyTicks + busyTime.Ticks);
+        policy.EndPeriod(load: busyTime / period);
+        slots.Count = policy.ThreadCount;
+        StartThreads(slots.Count - slots.TakenCount - startedCount);
         return isActive;
+    }
+
+    /// <summary>New threads begin with the longest backlog, which its thread would otherwise handle alone.</summary>
+    private void StartThreads(int count)
+    {
+        if (count <= 0)
+            return;
+
+        var busiest = slots.Busiest;
+        for (var started = 0; started < count; started++)
+        {
+            if (!tryStartThread(busiest))
+                return;
+        }
     }
 
     /// <summary>
@@ -173,9 +136,7 @@ internal sealed class PollerWatchdog(Action onOverloaded, Action<PollingThread> 
     {
         _isAwake = false;
         Interlocked.MemoryBarrier();
-        var hasNewTurn = Array.Exists(_threads, thread =>
-            thread.TurnBoundaryCount != thread.CountsAtLastCheck.TurnBoundaries
-        );
+        var hasNewTurn = Array.Exists(slots.Threads, static thread => thread.HasProgressed);
         if (hasNewTurn)
             _isAwake = true;
         return !hasNewTurn;

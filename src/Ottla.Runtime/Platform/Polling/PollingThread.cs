@@ -1,119 +1,180 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Runtime.InteropServices;
 using Ottla.Runtime.Loops;
 
 namespace Ottla.Runtime.Platform.Polling;
+
+/// <summary>What a polling thread has done since the watchdog's previous check.</summary>
+/// <param name="BusyTime">The time in turns.</param>
+/// <param name="HasProgressed">Whether it has begun or ended a turn, an event or a deferred item.</param>
+internal readonly record struct PollingActivity(TimeSpan BusyTime, bool IsInTurn, bool HasProgressed);
 
 /// <summary>
 /// The state of one thread that polls sockets. The thread repeatedly waits for epoll events and then runs a
 /// <see cref="Turn"/>: it delivers the events to their sockets, and runs the work that the handlers deferred.
 /// </summary>
 /// <remarks>
-/// <see cref="PollerWatchdog"/> reads <see cref="TurnBoundaryCount"/> and <see cref="ProgressCount"/> to detect that a
-/// handler has blocked the thread: a turn is running, but makes no progress. Another thread then takes over the rest of
-/// the turn (<see cref="TakeOverFrom"/>). Each event and each deferred item is taken by exactly one of the two threads.
+/// Other threads can help with a turn (<see cref="Help"/>), for example if a handler has blocked this thread. Each
+/// event and each deferred item is taken by exactly one thread.
 /// </remarks>
-internal sealed class PollingThread
+internal sealed class PollingThread : IDisposable
 {
     /// <summary>
     /// The maximum number of events per turn. More would save nothing, and would delay the deferred work of the turn's
     /// first sockets.
     /// </summary>
-    private const int EventsMax = 256;
+    public const int EventsMax = 256;
 
+    /// <summary>The epoll ID of the eventfd with which a thread requests help. No socket has it.</summary>
+    public const long HelpRequestId = -1;
+
+    /// <summary>More deferred items than this take longer than it takes to wake another thread.</summary>
+    private const int DeferredItemsWithoutHelpMax = 32;
+
+    /// <summary>While a thread has too many deferred items, it requests one more helper after this many.</summary>
+    private const int ItemsPerHelpRequest = 4;
+
+    /// <summary>Each call counts a reference in its descriptor, so the threads do not share one.</summary>
     private readonly Descriptor _epoll;
     private readonly ConcurrentDictionary<long, PolledSocket> _sockets;
     private readonly byte[] _events = new byte[EventsMax * LinuxSocketCalls.EventBytes];
     private readonly Turn _turn = new();
     private readonly Lock _gate = new();
-    private readonly Action _countProgress;
+    private readonly Action _requestHelp;
+    private readonly Action _beforeDeferredItem;
     private volatile int _eventCount;
     private volatile int _nextEvent;
-    private volatile int _turnBoundaryCount;
     private volatile int _progressCount;
+    private volatile bool _hasSlot;
+    private int _progressAtLastCheck;
+
+    /// <summary>The time in turns that the watchdog has not taken yet, up to <see cref="_busySince"/>.</summary>
+    private TimeSpan _busyTime;
+
+    /// <summary>Null between two turns.</summary>
+    private long? _busySince;
 
     /// <summary>Call it on the polling thread, because a turn belongs to the thread that creates it.</summary>
-    public PollingThread(Descriptor epoll, ConcurrentDictionary<long, PolledSocket> sockets)
+    /// <param name="epoll">It must stay open until this object is disposed.</param>
+    /// <param name="requestHelp">Raises the event <see cref="HelpRequestId"/> for another thread.</param>
+    public PollingThread(Descriptor epoll, ConcurrentDictionary<long, PolledSocket> sockets, Action requestHelp)
     {
-        _epoll = epoll;
+        _epoll = epoll.Borrow();
         _sockets = sockets;
-        _countProgress = () => _progressCount++;
+        _requestHelp = requestHelp;
+        _beforeDeferredItem = BeforeDeferredItem;
     }
 
-    /// <summary>Incremented when a turn begins and when it ends, so it is odd while a turn is running.</summary>
-    public int TurnBoundaryCount => _turnBoundaryCount;
+    /// <summary>Only <see cref="PollingSlots"/> changes it.</summary>
+    public bool HasSlot
+    {
+        get => _hasSlot;
+        set => _hasSlot = value;
+    }
 
-    /// <summary>
-    /// A progress counter for the watchdog. It grows with each turn, delivered event and deferred item.
-    /// </summary>
-    public int ProgressCount => _progressCount;
+    /// <summary>The number of events and deferred items that wait for the running handler to return.</summary>
+    public int WorkCount => _eventCount - _nextEvent + _turn.DeferredCount;
 
-    /// <summary>Whether events or deferred items are waiting for the running handler to return.</summary>
     public bool HasWork => _nextEvent < _eventCount || _turn.HasDeferredWork;
 
-    /// <summary>The counters at the last check of <see cref="PollerWatchdog"/>.</summary>
-    public (int TurnBoundaries, int Progress) CountsAtLastCheck { get; set; }
+    /// <summary>Whether the last turn has included another thread's request for help.</summary>
+    public bool IsHelpRequested { get; private set; }
 
-    /// <summary>
-    /// Calls epoll_wait, and returns the number of events. That is 0 after a timeout, a signal or the poller's
-    /// disposal.
-    /// </summary>
-    public int WaitForEvents(int timeoutMs)
+    /// <summary>Whether there was progress since <see cref="TakeActivity"/>. Only the watchdog may read it.</summary>
+    public bool HasProgressed => _progressCount != _progressAtLastCheck;
+
+    /// <summary>Only the watchdog may call it.</summary>
+    public PollingActivity TakeActivity()
     {
-        try
+        lock (_gate)
         {
-            var count = LinuxSocketCalls.EpollWait(_epoll, _events, EventsMax, timeoutMs);
-            if (count >= 0)
-                return count;
-            return Marshal.GetLastPInvokeError() == LinuxSocketCalls.Interrupted
-                ? 0
-                : throw LinuxSocketCalls.SyscallError("epoll_wait");
+            var isInTurn = _busySince is not null;
+            AddBusyTime();
+            if (isInTurn)
+                _busySince = Stopwatch.GetTimestamp();
+
+            var progress = _progressCount;
+            var activity = new PollingActivity(_busyTime, isInTurn, HasProgressed: progress != _progressAtLastCheck);
+            _progressAtLastCheck = progress;
+            _busyTime = TimeSpan.Zero;
+            return activity;
         }
-        catch (ObjectDisposedException)
-        {
-            return 0;
-        }
+    }
+
+    /// <summary>Calls epoll_wait, and returns the number of events. That is 0 after a timeout or a signal.</summary>
+    public int WaitForEvents(int eventsMax, int timeoutMs)
+    {
+        var count = LinuxSocketCalls.EpollWait(_epoll, _events, eventsMax, timeoutMs);
+        if (count >= 0)
+            return count;
+        return Marshal.GetLastPInvokeError() == LinuxSocketCalls.Interrupted
+            ? 0
+            : throw LinuxSocketCalls.SyscallError("epoll_wait");
     }
 
     /// <summary>Runs a turn for the events of the last wait.</summary>
-    public void DeliverEvents(int count, PollerWatchdog watchdog)
-    {
-        lock (_gate)
-            (_nextEvent, _eventCount) = (0, count);
-        RunTurn(this, allowsBatching: count > 1, watchdog);
-    }
+    public void DeliverEvents(int count, PollerWatchdog watchdog) => RunTurn(this, count, watchdog);
 
-    /// <summary>Handles the remaining events and deferred work of a blocked thread.</summary>
-    public void TakeOverFrom(PollingThread blocked, PollerWatchdog watchdog) =>
-        RunTurn(blocked, allowsBatching: false, watchdog);
+    /// <summary>Handles the remaining events and deferred work of another thread's turn.</summary>
+    public void Help(PollingThread other, PollerWatchdog watchdog) => RunTurn(other, ownEventCount: 0, watchdog);
+
+    public void Dispose() => _epoll.Dispose();
 
     /// <summary>Delivers events on this thread, and then runs the deferred work.</summary>
-    /// <param name="source">The thread that has received the events: this one, or a blocked one.</param>
-    /// <param name="allowsBatching">
-    /// Whether several sockets are ready, so that their handlers may defer work to batch it.
-    /// </param>
-    private void RunTurn(PollingThread source, bool allowsBatching, PollerWatchdog watchdog)
+    /// <param name="source">The thread that has received the events: this one, or one that needs help.</param>
+    private void RunTurn(PollingThread source, int ownEventCount, PollerWatchdog watchdog)
     {
-        _progressCount++;
-        _turnBoundaryCount++;
+        lock (_gate)
+        {
+            (_nextEvent, _eventCount) = (0, ownEventCount);
+            _busySince = Stopwatch.GetTimestamp();
+            _progressCount++;
+        }
+
         watchdog.OnTurnStarted();
-        _turn.Begin(allowsBatching);
+        IsHelpRequested = false;
+        _turn.Begin(isShared: ownEventCount > 1);
         while (source.TryTakeEvent(out var events, out var id))
         {
             _progressCount++;
             if (_sockets.TryGetValue(id, out var socket))
                 socket.Deliver(events, _turn);
+            else if (id == HelpRequestId)
+                IsHelpRequested = true;
         }
 
-        // When taking over from a blocked thread, also run the work that its turn has deferred.
         while (source != this && source._turn.HasDeferredWork)
         {
             _progressCount++;
             source._turn.RunNextDeferredItem();
         }
 
-        _turn.RunDeferredWorkAndEnd(beforeEachItem: _countProgress);
-        _turnBoundaryCount++;
+        _turn.RunDeferredWorkAndEnd(beforeEachItem: _beforeDeferredItem);
+        lock (_gate)
+        {
+            AddBusyTime();
+            _progressCount++;
+        }
+    }
+
+    /// <summary>
+    /// One event can defer hundreds of items, for example a write that completes many requests. Their connections may
+    /// have the next request ready, so they would stay with this thread while others are idle.
+    /// </summary>
+    private void BeforeDeferredItem()
+    {
+        _progressCount++;
+        if (_turn.DeferredCount > DeferredItemsWithoutHelpMax && _progressCount % ItemsPerHelpRequest == 0)
+            _requestHelp();
+    }
+
+    /// <summary>Stops the measurement of the current turn, if there is one. The caller must hold the lock.</summary>
+    private void AddBusyTime()
+    {
+        if (_busySince is { } since)
+            _busyTime += Stopwatch.GetElapsedTime(since);
+        _busySince = null;
     }
 
     private bool TryTakeEvent(out uint events, out long id)

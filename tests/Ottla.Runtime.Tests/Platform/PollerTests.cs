@@ -1,0 +1,137 @@
+using Ottla.Runtime.Loops;
+using Ottla.Runtime.Platform;
+using Ottla.Runtime.Platform.Polling;
+
+namespace Ottla.Runtime.Tests.Platform;
+
+public sealed class PollerTests
+{
+    public PollerTests() => Assert.SkipUnless(OperatingSystem.IsLinux(), "The poller uses epoll.");
+
+    [Fact, Long]
+    public async Task Handlers_run_on_all_processors_under_load_and_on_one_thread_afterwards()
+    {
+        const int processors = 16;
+        using var poller = new Poller(threadsMin: 1, threadsMax: processors);
+        var load = new HandlerLoad();
+        for (var count = 0; count < 8 * processors; count++)
+            new BusySocket(poller, load).Signal();
+
+        await TestWait.Until(() => load.MostAtOnce >= processors);
+        load.IsStopped = true;
+        await TestWait.UntilEqual(1, () => poller.ThreadCount);
+        Assert.True(poller.AverageBusyTime > TimeSpan.Zero);
+    }
+
+    [Fact]
+    public async Task A_blocked_thread_is_replaced_on_a_single_processor()
+    {
+        using var poller = new Poller(threadsMin: 1, threadsMax: 1);
+        var blocked = new SemaphoreSlim(0);
+        var release = new ManualResetEventSlim();
+        try
+        {
+            for (var count = 0; count < 3; count++)
+            {
+                _ = new WritableSocket(poller, () =>
+                {
+                    blocked.Release();
+                    release.Wait();
+                });
+                Assert.True(await blocked.WaitAsync(TestWait.Timeout));
+            }
+        }
+        finally
+        {
+            release.Set();
+        }
+    }
+
+    [Fact, Long]
+    public async Task Idle_threads_share_the_work_that_one_event_has_deferred()
+    {
+        using var poller = new Poller(threadsMin: 4, threadsMax: 4);
+        _ = new WritableSocket(poller, static () => { });
+        await TestWait.UntilEqual(4, () => poller.ThreadCount);
+
+        // The items end too quickly to look like a blocked thread, and go on until all threads run some.
+        var load = new HandlerLoad();
+        _ = new WritableSocket(poller, () =>
+        {
+            for (var count = 0; count < 200; count++)
+                Turn.ResumeSoon(HandleAgain);
+        });
+        await TestWait.Until(() => load.MostAtOnce >= 4);
+        load.IsStopped = true;
+
+        void HandleAgain()
+        {
+            load.Handle();
+            if (!load.IsStopped)
+                Turn.ResumeSoon(HandleAgain);
+        }
+    }
+
+    private sealed class HandlerLoad
+    {
+        private int _runningCount;
+
+        public int MostAtOnce { get; private set; }
+
+        public bool IsStopped { get; set; }
+
+        /// <summary>It sleeps instead of computing, so that the test needs few processors.</summary>
+        public void Handle()
+        {
+            var runningCount = Interlocked.Increment(ref _runningCount);
+            MostAtOnce = Math.Max(MostAtOnce, runningCount);
+            PreciseSleep.For(TimeSpan.FromMicroseconds(200));
+            Interlocked.Decrement(ref _runningCount);
+        }
+    }
+
+    /// <summary>An eventfd that has a new event as soon as the previous one is handled.</summary>
+    private sealed class BusySocket : IPolled
+    {
+        private readonly Descriptor _descriptor = LinuxSocketCalls.NewEventFd();
+        private readonly HandlerLoad _load;
+
+        public BusySocket(Poller poller, HandlerLoad load)
+        {
+            _load = load;
+            poller.Add(this, _descriptor);
+        }
+
+        public void Signal() => LinuxSocketCalls.Write(_descriptor, 1, sizeof(long));
+
+        public void OnEvents(uint events, Turn turn)
+        {
+            if (_load.IsStopped)
+                return;
+
+            // The workers of slow sockets are in no turn, and do not count.
+            if (Turn.Current is not null)
+                _load.Handle();
+            Signal();
+        }
+
+        public void Dispose() => _descriptor.Dispose();
+    }
+
+    /// <summary>A new eventfd is writable, which epoll reports once.</summary>
+    private sealed class WritableSocket : IPolled
+    {
+        private readonly Descriptor _descriptor = LinuxSocketCalls.NewEventFd();
+        private readonly Action _handle;
+
+        public WritableSocket(Poller poller, Action handle)
+        {
+            _handle = handle;
+            poller.Add(this, _descriptor);
+        }
+
+        public void OnEvents(uint events, Turn turn) => _handle();
+
+        public void Dispose() => _descriptor.Dispose();
+    }
+}
