@@ -1,25 +1,31 @@
 namespace Ottla.Protocol.Codecs;
 
-/// <summary>A fixed-size pool for objects that are expensive to create.</summary>
+/// <summary>A pool for objects that are expensive to create, with a few slots for each processor.</summary>
 /// <remarks>
-/// Thread-safe and lock-free. Renting from an empty pool creates an object, and returning to a full pool disposes it.
+/// Thread-safe and lock-free. A thread looks at its own processor's slots first, so busy threads share no cache line.
+/// It creates an object only if all slots are empty, so the pool holds no more than were in use at the same time.
+/// Returning to a full pool disposes the object.
 /// </remarks>
-internal sealed class BoundedPool<T>(int capacity, Func<T> factory)
+internal sealed class BoundedPool<T>(int slotsPerProcessor, Func<T> factory)
     where T : class
 {
-    private readonly T?[] _slots = new T?[capacity];
+    /// <summary>The distance between the slots of two processors, which is two cache lines.</summary>
+    private const int SlotStride = 16;
 
-    /// <summary>
-    /// A pool size of one object per core, capped so that machines with many cores do not retain memory for each.
-    /// </summary>
-    public static int PerCore => Math.Min(Environment.ProcessorCount, 8);
+    private static readonly int s_processorCount = Environment.ProcessorCount;
+
+    private readonly T?[] _slots = new T?[s_processorCount * SlotStride];
 
     public T Rent()
     {
-        foreach (ref var slot in _slots.AsSpan())
+        var processor = Thread.GetCurrentProcessorId();
+        for (var distance = 0; distance < s_processorCount; distance++)
         {
-            if (slot is not null && Interlocked.Exchange(ref slot, null) is { } found)
-                return found;
+            foreach (ref var slot in SlotsOf(processor + distance))
+            {
+                if (slot is not null && Interlocked.Exchange(ref slot, null) is { } found)
+                    return found;
+            }
         }
 
         return factory();
@@ -27,14 +33,21 @@ internal sealed class BoundedPool<T>(int capacity, Func<T> factory)
 
     public void Return(T item)
     {
-        foreach (ref var slot in _slots.AsSpan())
+        var processor = Thread.GetCurrentProcessorId();
+        for (var distance = 0; distance < s_processorCount; distance++)
         {
-            if (slot is null && Interlocked.CompareExchange(ref slot, item, null) is null)
-                return;
+            foreach (ref var slot in SlotsOf(processor + distance))
+            {
+                if (slot is null && Interlocked.CompareExchange(ref slot, item, null) is null)
+                    return;
+            }
         }
 
         (item as IDisposable)?.Dispose();
     }
+
+    private Span<T?> SlotsOf(int processor) =>
+        _slots.AsSpan(processor % s_processorCount * SlotStride, slotsPerProcessor);
 }
 
 /// <summary>Pools scratch buffers of two sizes for decompressing batches during validation.</summary>
@@ -49,10 +62,10 @@ internal static class DecompressionBuffers
     /// </summary>
     public const int LargeBytes = 2 << 20;
 
-    private static readonly BoundedPool<byte[]> s_small = new(2 * BoundedPool<byte[]>.PerCore, () =>
+    private static readonly BoundedPool<byte[]> s_small = new(slotsPerProcessor: 2, () =>
         GC.AllocateUninitializedArray<byte>(SmallBytes)
     );
-    private static readonly BoundedPool<byte[]> s_large = new(BoundedPool<byte[]>.PerCore, () =>
+    private static readonly BoundedPool<byte[]> s_large = new(slotsPerProcessor: 1, () =>
         GC.AllocateUninitializedArray<byte>(LargeBytes)
     );
 

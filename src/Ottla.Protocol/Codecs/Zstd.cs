@@ -46,8 +46,8 @@ internal sealed unsafe class Zstd : ICodec
     {
         // The managed port is also the fallback if libzstd cannot be loaded.
         _library = new(() => (managed ? null : NativeZstd.TryLoad()) ?? new ManagedZstd());
-        _compressionContexts = new(BoundedPool<Context>.PerCore, () => new Context(Library, isDecompression: false));
-        _decompressionContexts = new(BoundedPool<Context>.PerCore, () => new Context(Library, isDecompression: true));
+        _compressionContexts = new(slotsPerProcessor: 1, () => new Context(Library, isDecompression: false));
+        _decompressionContexts = new(slotsPerProcessor: 1, () => new Context(Library, isDecompression: true));
     }
 
     public CompressionType Type => CompressionType.Zstd;

@@ -1,3 +1,6 @@
+using System.Numerics;
+using Ottla.Runtime.Metering;
+
 namespace Ottla.Runtime.Files;
 
 /// <summary>
@@ -19,7 +22,7 @@ namespace Ottla.Runtime.Files;
 /// </list>
 /// <para>
 /// It is thread-safe and lock-free. Each operation in progress stores its start timestamp in a slot, and 0 marks a free
-/// slot. A thread usually gets the same slot, and the first eight threads use different cache lines.
+/// slot. Each processor prefers the slots of its own cache line.
 /// </para>
 /// </remarks>
 /// <param name="stalledMax">
@@ -43,16 +46,14 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
     private const int BytesPerStall = 100 << 10;
 
     /// <summary>
-    /// Smaller writes are left out of the byte count of <see cref="TakeSample"/>, so that they do not contend for that
-    /// counter.
+    /// Smaller writes are left out of the byte count of <see cref="TakeSample"/>, to which they would add little.
     /// </summary>
     private const int SampledWriteBytesMin = 4 << 10;
 
-    /// <summary>A power of two, because slot numbers wrap around with a mask.</summary>
-    private const int SlotCount = 64;
+    private const int SlotsPerCacheLine = 8;
 
-    /// <summary>The distance between the preferred slots of consecutive threads, just over a cache line.</summary>
-    private const int SlotStride = 9;
+    /// <summary>Enough for the stalled operations that the limits of a directory allow.</summary>
+    private const int SlotCountMin = 64;
 
     private const int NoSlot = -1;
     private const long NoCompletedOperation = -1;
@@ -63,21 +64,25 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
     /// </summary>
     private static readonly TimeSpan _ignoreEmptyOperationsFor = TimeSpan.FromSeconds(5);
 
+    /// <summary>A power of two, because slot numbers wrap around with a mask.</summary>
+    private static readonly int _slotCount = (int)
+        BitOperations.RoundUpToPowerOf2((uint)Math.Max(SlotCountMin, Environment.ProcessorCount * SlotsPerCacheLine));
+
     /// <summary>See <see cref="ResetsAgeAtEachFsync"/>.</summary>
     [ThreadStatic]
     private static DiskActivity? _currentThreadActivity;
 
-    private readonly long[] _startedAtBySlot = new long[SlotCount];
+    private readonly long[] _startedAtBySlot = new long[_slotCount];
 
     /// <summary>The ID of each slot's thread. Null unless <see cref="ResetsAgeAtEachFsync"/> is set.</summary>
     private readonly int[]? _threadIdBySlot;
 
+    private readonly StripedCounter _bytesSinceSample = new();
     private readonly long _stallTicks = (long)(Stall.TotalSeconds * time.TimestampFrequency);
     private long _lastStallAt;
     private long _lastSlowAt;
     private long _slowCount;
     private long _longestTicksSinceSample = NoCompletedOperation;
-    private long _bytesSinceSample;
 
     /// <summary>The timestamp until which IsSaturated returns false without scanning the slots.</summary>
     private long _nextSaturationScanAt;
@@ -93,7 +98,7 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
     /// </remarks>
     internal bool ResetsAgeAtEachFsync
     {
-        init => _threadIdBySlot = value ? new int[SlotCount] : null;
+        init => _threadIdBySlot = value ? new int[_slotCount] : null;
     }
 
     /// <summary>The number of completed operations that took <see cref="Slow"/> or longer.</summary>
@@ -168,11 +173,11 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
     {
         // At least 1, because 0 marks a free slot.
         var now = Math.Max(1, time.GetTimestamp());
-        // Claim the first free slot, starting at this thread's preferred slot.
-        var preferredSlot = Environment.CurrentManagedThreadId * SlotStride;
-        for (var probe = 0; probe < SlotCount; probe++)
+        // Claim the first free slot, starting at this processor's cache line.
+        var preferredSlot = Thread.GetCurrentProcessorId() * SlotsPerCacheLine;
+        for (var probe = 0; probe < _slotCount; probe++)
         {
-            var index = (preferredSlot + probe) & (SlotCount - 1);
+            var index = (preferredSlot + probe) & (_slotCount - 1);
             var isClaimed = Interlocked.CompareExchange(ref _startedAtBySlot[index], now, 0) == 0;
             if (!isClaimed)
                 continue;
@@ -188,7 +193,7 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
     public Operation Begin(long bytes)
     {
         if (bytes >= SampledWriteBytesMin)
-            Interlocked.Add(ref _bytesSinceSample, bytes);
+            _bytesSinceSample.Add(bytes);
         return Begin() with { IsEmpty = bytes == 0 };
     }
 
@@ -200,7 +205,7 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
     {
         var pendingMs = OldestPendingMs;
         var longest = Interlocked.Exchange(ref _longestTicksSinceSample, NoCompletedOperation);
-        var bytes = Interlocked.Exchange(ref _bytesSinceSample, 0);
+        var bytes = _bytesSinceSample.TakeAll();
         return new LatencySample(longest < 0 ? null : ToMs(longest), pendingMs, bytes);
     }
 
@@ -218,7 +223,7 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
     private void RestartOperationsOfThisThread()
     {
         var now = Math.Max(1, time.GetTimestamp());
-        for (var slot = 0; slot < SlotCount; slot++)
+        for (var slot = 0; slot < _slotCount; slot++)
         {
             var started = Volatile.Read(ref _startedAtBySlot[slot]);
             if (started != 0 && _threadIdBySlot![slot] == Environment.CurrentManagedThreadId)

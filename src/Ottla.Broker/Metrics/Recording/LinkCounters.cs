@@ -1,28 +1,29 @@
 using Ottla.Network.Links;
+using Ottla.Runtime.Metering;
 
 namespace Ottla.Broker.Metrics.Recording;
 
 /// <summary>Counts the outgoing connections of some links, and their traffic. Thread-safe.</summary>
 internal sealed class LinkCounters : ILinkTraffic
 {
+    private readonly StripedCounter _requests = new();
+    private readonly StripedCounter _bytesOut = new();
+    private readonly StripedCounter _responses = new();
+    private readonly StripedCounter _bytesIn = new();
     private long _opened;
     private long _closed;
-    private long _requests;
-    private long _bytesOut;
-    private long _responses;
-    private long _bytesIn;
 
     public long OpenedCount => Volatile.Read(ref _opened);
 
     public long ClosedCount => Volatile.Read(ref _closed);
 
-    public long Requests => Volatile.Read(ref _requests);
+    public long Requests => _requests.Value;
 
-    public long BytesOut => Volatile.Read(ref _bytesOut);
+    public long BytesOut => _bytesOut.Value;
 
-    public long Responses => Volatile.Read(ref _responses);
+    public long Responses => _responses.Value;
 
-    public long BytesIn => Volatile.Read(ref _bytesIn);
+    public long BytesIn => _bytesIn.Value;
 
     public void Opened() => Interlocked.Increment(ref _opened);
 
@@ -30,13 +31,13 @@ internal sealed class LinkCounters : ILinkTraffic
 
     public void Sent(int bytes)
     {
-        Interlocked.Increment(ref _requests);
-        Interlocked.Add(ref _bytesOut, bytes);
+        _requests.Add(1);
+        _bytesOut.Add(bytes);
     }
 
     public void Received(int bytes)
     {
-        Interlocked.Increment(ref _responses);
-        Interlocked.Add(ref _bytesIn, bytes);
+        _responses.Add(1);
+        _bytesIn.Add(bytes);
     }
 }

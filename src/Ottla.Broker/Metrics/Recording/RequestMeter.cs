@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime;
 using Ottla.Runtime.Metering;
@@ -15,10 +14,10 @@ internal sealed class RequestMeter(TimeProvider time)
     /// One array per processor, indexed by request kind. <c>Mine</c> is the array of the current processor.
     /// </summary>
     private readonly Striped<ApiStatistics?[]> _times = new(static () => new ApiStatistics?[(int)RequestKind.Count]);
-    private readonly SharedTable<(RequestKind Kind, ErrorCode Error), StrongBox<long>> _errors = new();
+    private readonly SharedTable<(RequestKind Kind, ErrorCode Error), StripedCounter> _errors = new();
 
-    private readonly int[] _waiting = new int[(int)RequestKind.Count];
-    private readonly int[] _queued = new int[(int)ConnectionQueue.Count];
+    private readonly StripedCounter?[] _waiting = new StripedCounter?[(int)RequestKind.Count];
+    private readonly StripedCounter?[] _queued = new StripedCounter?[(int)ConnectionQueue.Count];
 
     /// <summary>A monotonic timestamp.</summary>
     public long Now => time.GetTimestamp();
@@ -36,25 +35,31 @@ internal sealed class RequestMeter(TimeProvider time)
     }
 
     /// <summary>The current number of delayed requests of a kind.</summary>
-    public int DelayedCount(RequestKind kind) => Volatile.Read(ref _waiting[(int)kind]);
+    public int DelayedCount(RequestKind kind) => GaugeValueOf(_waiting[(int)kind]);
 
-    public void AddDelayed(RequestKind kind, int change) => Interlocked.Add(ref _waiting[(int)kind], change);
+    public void AddDelayed(RequestKind kind, int change) => Add(ref _waiting[(int)kind], change);
 
     /// <summary>The current number of connections on which a request, or a response, waits for its turn.</summary>
-    public int QueuedCount(ConnectionQueue queue) => Volatile.Read(ref _queued[(int)queue]);
+    public int QueuedCount(ConnectionQueue queue) => GaugeValueOf(_queued[(int)queue]);
 
-    public void AddQueued(ConnectionQueue queue, int change) => Interlocked.Add(ref _queued[(int)queue], change);
+    public void AddQueued(ConnectionQueue queue, int change) => Add(ref _queued[(int)queue], change);
 
     /// <summary>Counts an error in a response. Each partition or group counts separately.</summary>
     public void RecordError(RequestKind kind, ErrorCode error) =>
-        Interlocked.Increment(ref _errors.GetOrAdd((kind, error), static _ => new StrongBox<long>()).Value);
+        _errors.GetOrAdd((kind, error), static _ => new StripedCounter()).Add(1);
 
     public IEnumerable<(RequestKind Kind, ErrorCode Error, long Count)> Errors =>
-        _errors.Select(static found => (found.Key.Kind, found.Key.Error, Volatile.Read(ref found.Value.Value)));
+        _errors.Select(static found => (found.Key.Kind, found.Key.Error, found.Value.Value));
 
     /// <summary>Returns the statistics of each processor that has handled a request of this kind.</summary>
     public IEnumerable<ApiStatistics> All(RequestKind kind) =>
         _times.All.Select(table => Volatile.Read(ref table[(int)kind])).OfType<ApiStatistics>();
+
+    private static void Add(ref StripedCounter? counter, int change) =>
+        LazyInitializer.EnsureInitialized(ref counter, static () => new StripedCounter()).Add(change);
+
+    /// <summary>A wait can end on another processor, so a sum may include its end and miss its beginning.</summary>
+    private static int GaugeValueOf(StripedCounter? counter) => (int)Math.Max(0, counter?.Value ?? 0);
 }
 
 /// <summary>

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
+using Ottla.Runtime.Awaiting;
 
 namespace Ottla.Broker.Metrics.Recording;
 
@@ -29,7 +30,7 @@ internal sealed class RequestTimer(RequestMeter meter)
     }
 
     /// <summary>Times the wait of the next request, or of the current response, for earlier Produce requests.</summary>
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
+    [AsyncMethodBuilder(typeof(PooledValueTaskBuilder))]
     public async ValueTask TimeQueueWait(ConnectionQueue queue, Task turn)
     {
         var queuedAt = meter.Now;

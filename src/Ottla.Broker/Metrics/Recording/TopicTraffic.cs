@@ -12,8 +12,11 @@ namespace Ottla.Broker.Metrics.Recording;
 /// </remarks>
 internal sealed class TopicTraffic
 {
+    /// <summary>A node can have thousands of busy topics, and each stripe of each takes memory.</summary>
+    private const int StripesMax = 16;
+
     /// <summary>One set of counters per processor. <c>Mine</c> is the set of the current processor.</summary>
-    private readonly Striped<TrafficCounts> _counts = new(static () => new TrafficCounts());
+    private readonly Striped<TrafficCounts> _counts = new(static () => new TrafficCounts(), StripesMax);
 
     /// <summary>Records a producer's batch that was appended.</summary>
     public void RecordAppend(int bytes, int messages)
