@@ -1,6 +1,8 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using Ottla.Network.Links;
 using Ottla.Protocol.Wire;
+using Ottla.Runtime.Awaiting;
 using Ottla.Runtime.Network;
 
 namespace Ottla.Network.Connections;
@@ -34,6 +36,7 @@ internal sealed class ResponseFrameReader(
     /// <exception cref="OtherProtocolException">The peer's first bytes belong to another protocol.</exception>
     /// <exception cref="EndOfStreamException">The peer closed the connection in the middle of a frame.</exception>
     /// <exception cref="IOException">The connection broke, or the frame was not admitted.</exception>
+    [AsyncMethodBuilder(typeof(PooledValueTaskBuilder<>))]
     public async ValueTask<ResponseFrame?> ReadFrame()
     {
         while (_unreadEnd - _unreadStart < LengthBytes)
@@ -80,6 +83,7 @@ internal sealed class ResponseFrameReader(
         return length;
     }
 
+    [AsyncMethodBuilder(typeof(PooledValueTaskBuilder))]
     private async ValueTask Fill(ResponseFrame frame)
     {
         while (!frame.IsComplete)
