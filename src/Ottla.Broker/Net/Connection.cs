@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
 using Ottla.Broker.Metrics.Recording;
 using Ottla.Broker.Security;
@@ -7,6 +8,7 @@ using Ottla.Network.Services;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
+using Ottla.Runtime.Awaiting;
 using Ottla.Runtime.Network;
 
 namespace Ottla.Broker.Net;
@@ -297,6 +299,7 @@ internal sealed class Connection
     /// Waits until the next request may run: Produce needs room in the pipeline, and any other API an empty one. The
     /// frame is not read yet, so a waiting request holds no shared memory.
     /// </summary>
+    [AsyncMethodBuilder(typeof(PooledValueTaskBuilder))]
     private async ValueTask WaitForPipeline(FrameReader frames)
     {
         var isProduce = await frames.PeekApiKey().ConfigureAwait(false) == ApiKey.Produce;

@@ -17,12 +17,12 @@ internal sealed class ConnectionArenas
     /// <summary>Returns an arena that the caller holds, or <see cref="RequestArena.None"/>.</summary>
     public RequestArena Rent(ArenaPool? pool)
     {
-        if (pool?.TryRent() is not { } arena)
+        if (pool?.TryRent() is not { } lease)
             return RequestArena.None;
 
         lock (_lock)
-            _rentals.Add(new Rental(pool, arena, Holders: 1));
-        return arena;
+            _rentals.Add(new Rental(lease, Holders: 1));
+        return lease.Arena;
     }
 
     public void AddHolder(RequestArena arena)
@@ -47,7 +47,7 @@ internal sealed class ConnectionArenas
             if (rental.Holders > 0)
                 return;
 
-            rental.Pool.Return(arena);
+            rental.Lease.Return();
             _rentals.RemoveAt(index);
         }
     }
@@ -67,7 +67,7 @@ internal sealed class ConnectionArenas
         lock (_lock)
         {
             foreach (var rental in _rentals)
-                rental.Pool.AbandonOne();
+                rental.Lease.Abandon();
             _rentals.Clear();
         }
     }
@@ -77,12 +77,12 @@ internal sealed class ConnectionArenas
     {
         for (var index = 0; index < _rentals.Count; index++)
         {
-            if (_rentals[index].Arena == arena)
+            if (_rentals[index].Lease.Arena == arena)
                 return index;
         }
 
         return null;
     }
 
-    private record struct Rental(ArenaPool Pool, RequestArena Arena, int Holders);
+    private record struct Rental(ArenaPool.Lease Lease, int Holders);
 }

@@ -12,11 +12,6 @@ namespace Ottla.Broker.Net;
 internal sealed record ConnectionLimits(int FrameBytesMax, RequestMemory Memory, TimeSpan IdleMax)
 {
     /// <summary>
-    /// The default for `queued.max.request.bytes`: a quarter of the 150 MiB that a node under load should stay within.
-    /// </summary>
-    private const long RequestBytesInFlightMax = 36 << 20;
-
-    /// <summary>
     /// The file descriptors reserved for everything but logs and clients: libraries, locks, checkpoints being written,
     /// and connections to other nodes.
     /// </summary>
@@ -37,10 +32,9 @@ internal sealed record ConnectionLimits(int FrameBytesMax, RequestMemory Memory,
     }
 
     public static long RequestBytesMax(NetworkSettings network, MemoryBudget budget) =>
-        Math.Min(
-            network.QueuedMaxRequestBytes > 0 ? network.QueuedMaxRequestBytes : RequestBytesInFlightMax,
-            budget.QueuedRequestBytes
-        );
+        network.QueuedMaxRequestBytes > 0
+            ? Math.Min(network.QueuedMaxRequestBytes, budget.QueuedRequestBytes)
+            : budget.QueuedRequestBytes;
 
     /// <summary>
     /// The number of connections that fit into the open file limit without starving the logs. A connection can need two

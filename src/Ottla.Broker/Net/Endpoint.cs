@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
+using Ottla.Runtime.Awaiting;
 
 namespace Ottla.Broker.Net;
 
@@ -88,7 +89,7 @@ internal abstract class Endpoint(ApiKey key, VersionRange versions)
             return response;
         }
 
-        [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+        [AsyncMethodBuilder(typeof(PooledValueTaskBuilder<>))]
         private static async ValueTask<HandlerResult> AwaitResponse(ValueTask<TResponse?> pending) =>
             new(await pending.ConfigureAwait(false));
     }

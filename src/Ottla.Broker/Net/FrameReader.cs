@@ -1,7 +1,8 @@
 using System.Buffers.Binary;
-using System.Numerics;
+using System.Runtime.CompilerServices;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
+using Ottla.Runtime.Awaiting;
 using Ottla.Runtime.Network;
 
 namespace Ottla.Broker.Net;
@@ -13,18 +14,8 @@ namespace Ottla.Broker.Net;
 /// buffer would cost an extra receive per request, and 1,000 idle connections hold only 4 MiB.
 /// </para>
 /// <para>
-/// A larger frame, up to `socket.request.max.bytes`, gets its own buffer, which grows with the bytes received and not
-/// with the declared length. These buffers count against the <see cref="RequestMemory"/> of the whole node, of which
-/// one frame may take only a limited part, its share. A large frame can wait at three points:
-/// </para>
-/// <list type="number">
-/// <item>Before its first buffer, until the node's usage is below the limit.</item>
-/// <item>When it outgrows that buffer, until it can reserve what it will need of its share.</item>
-/// <item>When it outgrows its share, until it gets the oversize slot, which only one frame at a time can hold.</item>
-/// </list>
-/// <para>
-/// While the memory is exhausted, a logged-in user's frame may skip the first two waits by using that user's overflow
-/// allowance, which is a little extra memory outside the limit.
+/// A larger frame, up to `socket.request.max.bytes`, gets its own buffer, and may wait for it
+/// (<see cref="LargeFrame"/>).
 /// </para>
 /// <para>
 /// The connection owns this reader, and the reader owns the buffers. A request borrows slices of its frame (`records`,
@@ -33,34 +24,20 @@ namespace Ottla.Broker.Net;
 /// bytes can release them earlier (<see cref="RequestContext.ReleaseFrame"/>).
 /// </para>
 /// </remarks>
-internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int frameBytesMax)
-    : IIncomingRequest,
-        IDisposable
+internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int frameBytesMax) : IDisposable
 {
     /// <summary>Enough for all requests except larger Produce and OffsetCommit requests.</summary>
     private const int SmallBufferBytes = 4 << 10;
-
-    /// <summary>
-    /// The initial buffer of a large frame. With the growth factor, a producer's usual 1 MiB takes two steps.
-    /// </summary>
-    private const int InitialLargeBufferBytes = 32 << 10;
-
-    private const int GrowthFactor = 8;
 
     private const int LengthBytes = 4;
 
     private byte[] _smallBuffer = [];
 
-    /// <summary>The buffer of the current frame if it does not fit into the small one.</summary>
-    private byte[]? _largeBuffer;
+    /// <summary>Created for the connection's first frame that does not fit into the small buffer.</summary>
+    private LargeFrame? _largeFrame;
 
     /// <summary>The part of <see cref="LoginMemory"/> that a large frame holds before authentication.</summary>
     private ConnectionLease? _loginLease;
-
-    /// <summary>
-    /// Held if the frame uses its user's overflow allowance instead of waiting for the shared request memory.
-    /// </summary>
-    private IDisposable? _overflowLease;
 
     // The range of the small buffer that has been received, but not yet returned as a frame.
     private int _unreadStart;
@@ -71,21 +48,6 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
     /// otherwise 0.
     /// </summary>
     private int _smallFrameBytes;
-
-    /// <summary>The declared length of the large frame that is being received.</summary>
-    private int _expectedBytes;
-    private int _receivedBytes;
-
-    /// <summary>
-    /// The largest frame that this client has sent completely. See <see cref="IsTrusted"/>.
-    /// </summary>
-    private int _largestFrameBytes;
-
-    /// <summary>The request memory that is reserved for the growth of the current large frame, or 0.</summary>
-    private long _reservedBytes;
-
-    /// <summary>Whether this is the one connection whose frame may exceed a request's share of the memory.</summary>
-    private bool _holdsOversizeSlot;
 
     /// <summary>
     /// Whether the next frame is already buffered, so that its response can be sent together with the current one.
@@ -116,23 +78,15 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
 
     private int UnreadBytes => _unreadEnd - _unreadStart;
 
-    // RequestMemory uses these four members from its timer thread, to disconnect a slow sender that holds up others.
-    string IIncomingRequest.RemoteHost => stream.RemoteHost;
-
-    long IIncomingRequest.ExpectedBytes => Volatile.Read(ref _expectedBytes);
-
-    long IIncomingRequest.ReceivedBytes => Volatile.Read(ref _receivedBytes);
-
-    void IIncomingRequest.Abort() => stream.Close();
-
     /// <summary>
     /// Reads the next <see cref="Frame"/>. Returns false once the peer has closed, even in the middle of a frame.
     /// </summary>
     /// <exception cref="MalformedMessageException">The frame length is invalid.</exception>
     /// <exception cref="IOException">The connection failed.</exception>
+    [AsyncMethodBuilder(typeof(PooledValueTaskBuilder<>))]
     public async ValueTask<bool> ReadNextFrame()
     {
-        Invariant.That(_smallFrameBytes == 0 && _largeBuffer is null);
+        Invariant.That(_smallFrameBytes == 0 && _largeFrame is null or { Buffer: [] });
         while (true)
         {
             if (UnreadBytes >= LengthBytes)
@@ -240,6 +194,7 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
     public void Dispose()
     {
         ReleaseLargeFrameMemory();
+        _largeFrame?.Dispose();
         ReturnSmallBuffer();
     }
 
@@ -264,68 +219,35 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
     /// Receives a frame that does not fit into the small buffer, and may wait for request memory. Returns false if the
     /// peer closes first.
     /// </summary>
+    [AsyncMethodBuilder(typeof(PooledValueTaskBuilder<>))]
     private async ValueTask<bool> ReadLargeFrame(int length)
     {
-        (_expectedBytes, _receivedBytes) = (length, 0);
-        _overflowLease = User is null
-            ? null
-            : memory.TryBeginInOverflow(this, User, BitOperations.RoundUpToPowerOf2((uint)length));
-        if (_overflowLease is null)
-            await memory.BeginReceiving(this).ConfigureAwait(false);
-        try
+        var frame = _largeFrame ??= new LargeFrame(stream, memory);
+        frame.User = User;
+
+        // The start of the frame has already arrived in the small buffer, and moves to the large one.
+        await frame
+            .Begin(length, _smallBuffer.AsMemory((_unreadStart + LengthBytes).._unreadEnd))
+            .ConfigureAwait(false);
+        ReturnSmallBuffer();
+        while (frame.ReceivedBytes < length)
         {
-            // The start of the frame has already arrived in the small buffer, and moves to the large one.
-            var filled = UnreadBytes - LengthBytes;
+            if (frame.ReceivedBytes == frame.Buffer.Length)
+                await frame.Grow().ConfigureAwait(false);
 
-            await GrowLargeBuffer(
-                    FirstLargeBufferSize(length),
-                    _smallBuffer.AsMemory(_unreadStart + LengthBytes, filled)
-                )
-                .ConfigureAwait(false);
-            ReturnSmallBuffer();
-            Volatile.Write(ref _receivedBytes, filled);
-            while (filled < length)
-            {
-                if (filled == _largeBuffer!.Length)
-                    await GrowLargeBuffer(NextLargeBufferSize(length, filled), _largeBuffer).ConfigureAwait(false);
-                // Asking for more than this frame saves a receive: it either brings the start of the next frame, or
-                // shows that the socket is drained.
-                var freeBytes = (int)Math.Min((long)length + SmallBufferBytes, _largeBuffer.Length) - filled;
-                var count = await stream.Receive(_largeBuffer.AsMemory(filled, freeBytes)).ConfigureAwait(false);
-                if (count == 0)
-                    return false;
-                filled += count;
-                Volatile.Write(ref _receivedBytes, Math.Min(filled, length));
-            }
-
-            KeepForNextFrame(_largeBuffer.AsSpan(length..filled));
-
-            _largestFrameBytes = Math.Max(_largestFrameBytes, length);
-            Frame = _largeBuffer.AsMemory(0, length);
-            return true;
+            // Asking for more than this frame saves a receive: it either brings the start of the next frame, or shows
+            // that the socket is drained.
+            var end = (int)Math.Min((long)length + SmallBufferBytes, frame.Buffer.Length);
+            var count = await stream.Receive(frame.Buffer.AsMemory(frame.ReceivedBytes..end)).ConfigureAwait(false);
+            if (count == 0)
+                return false;
+            frame.Advance(count);
         }
-        finally
-        {
-            memory.EndReceiving(this);
-        }
+
+        KeepForNextFrame(frame.Buffer.AsSpan(length..frame.ReceivedBytes));
+        Frame = frame.Buffer.AsMemory(0, length);
+        return true;
     }
-
-    /// <summary>
-    /// A trusted frame that would need one growth step skips it. For a few batches of 16 KiB, that step would cost a
-    /// receive and a copy of half the frame.
-    /// </summary>
-    private int FirstLargeBufferSize(int length)
-    {
-        var skipsGrowth = length <= InitialLargeBufferBytes * GrowthFactor && IsTrusted(length);
-        return skipsGrowth ? length : Math.Min(length, InitialLargeBufferBytes);
-    }
-
-    /// <summary>The buffer grows in steps, unless the declared length is trusted.</summary>
-    private int NextLargeBufferSize(int length, int filled) =>
-        IsTrusted(length) ? length : (int)Math.Min(length, filled * (long)GrowthFactor);
-
-    /// <summary>Whether this client has already sent a frame of at least half this length.</summary>
-    private bool IsTrusted(int length) => length <= Math.Min(2L * _largestFrameBytes, memory.PerRequestShareBytes);
 
     /// <summary>
     /// Reads a large frame before authentication. Its whole length is charged to the login budget at once, but the
@@ -340,7 +262,7 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
         {
             if (filled == frame.Length)
             {
-                var grownBytes = Math.Max(SmallBufferBytes, filled * (long)GrowthFactor);
+                var grownBytes = Math.Max(SmallBufferBytes, filled * (long)LargeFrame.GrowthFactor);
                 Array.Resize(ref frame, (int)Math.Min(length, grownBytes));
             }
 
@@ -355,51 +277,6 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
     }
 
     /// <summary>
-    /// Moves the received bytes into a larger buffer. It may wait for memory: a frame first reserves its share of the
-    /// node's request memory, and needs the single oversize slot to grow beyond that share.
-    /// </summary>
-    private async ValueTask GrowLargeBuffer(int newSize, ReadOnlyMemory<byte> receivedSoFar)
-    {
-        var needsReservation = newSize > InitialLargeBufferBytes && _reservedBytes == 0 && _overflowLease is null;
-        if (needsReservation)
-        {
-            var share = BytesToReserve(_expectedBytes);
-            await memory.Reserve(this, share).ConfigureAwait(false);
-            _reservedBytes = share;
-        }
-
-        var needsOversizeSlot = newSize > memory.PerRequestShareBytes && !_holdsOversizeSlot;
-        if (needsOversizeSlot)
-        {
-            await memory.AcquireOversizeSlot(this).ConfigureAwait(false);
-            _holdsOversizeSlot = true;
-        }
-
-        var grown = memory.Rent(newSize);
-        receivedSoFar.CopyTo(grown);
-        ReturnLargeBuffer();
-        memory.AddUsage(AccountedBytes(grown));
-        _largeBuffer = grown;
-    }
-
-    /// <summary>
-    /// The bytes to reserve: the largest buffer that the frame can hold without the oversize slot. Buffer sizes are
-    /// powers of two.
-    /// </summary>
-    private long BytesToReserve(int length)
-    {
-        if (length <= memory.PerRequestShareBytes)
-            return Math.Min(BitOperations.RoundUpToPowerOf2((uint)length), memory.PerRequestShareBytes);
-
-        // A larger frame needs the oversize slot to grow beyond a share, so reserve only its last growth step within
-        // the share.
-        long bytes = InitialLargeBufferBytes;
-        while (bytes * GrowthFactor <= memory.PerRequestShareBytes)
-            bytes *= GrowthFactor;
-        return bytes;
-    }
-
-    /// <summary>
     /// A TLS handshake record starts with the bytes 22, 3 and a minor version of at most 4. Read as a frame length,
     /// that is 352 MiB.
     /// </summary>
@@ -411,13 +288,6 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
         BinaryPrimitives.WriteInt32BigEndian(received, length);
         return HttpMethodPrefix.Matches(received);
     }
-
-    /// <summary>
-    /// The part of a buffer that counts as shared request memory: at most one share, and none under an overflow
-    /// allowance.
-    /// </summary>
-    private long AccountedBytes(byte[] buffer) =>
-        _overflowLease is null ? Math.Min(buffer.Length, memory.PerRequestShareBytes) : 0;
 
     private void KeepForNextFrame(ReadOnlySpan<byte> received)
     {
@@ -439,25 +309,6 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
     {
         _loginLease?.Dispose();
         _loginLease = null;
-        ReturnLargeBuffer();
-        _overflowLease?.Dispose();
-        _overflowLease = null;
-        if (_reservedBytes > 0)
-            memory.Unreserve(_reservedBytes);
-        _reservedBytes = 0;
-        if (!_holdsOversizeSlot)
-            return;
-        _holdsOversizeSlot = false;
-        memory.ReleaseOversizeSlot(this);
-    }
-
-    private void ReturnLargeBuffer()
-    {
-        if (_largeBuffer is null)
-            return;
-        var buffer = _largeBuffer;
-        _largeBuffer = null;
-        memory.RemoveUsage(AccountedBytes(buffer));
-        memory.Return(buffer);
+        _largeFrame?.Release();
     }
 }

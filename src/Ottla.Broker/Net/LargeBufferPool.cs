@@ -1,5 +1,3 @@
-using System.Numerics;
-
 namespace Ottla.Broker.Net;
 
 /// <summary>Pools the buffers of large requests while such requests keep arriving.</summary>
@@ -13,10 +11,7 @@ namespace Ottla.Broker.Net;
 /// </remarks>
 internal sealed class LargeBufferPool(long keptBytesMax)
 {
-    /// <summary>
-    /// The largest buffer that is pooled. Only one request at a time may have a larger buffer, which is allocated at
-    /// its exact size.
-    /// </summary>
+    /// <summary>The largest buffer that is pooled. A larger one is allocated at its exact size.</summary>
     public const int KeptBufferBytesMax = 16 << 20;
 
     private readonly Lock _gate = new();
@@ -38,16 +33,15 @@ internal sealed class LargeBufferPool(long keptBytesMax)
         }
     }
 
-    public byte[] Rent(int bytes)
+    /// <summary>Returns a pooled buffer of exactly this size, or null.</summary>
+    public byte[]? TryRent(int size)
     {
         lock (_gate)
         {
             for (var i = _pooledBuffers.Count - 1; i >= 0; i--)
             {
                 var buffer = _pooledBuffers[i];
-                // A buffer of twice the requested size or more would hold memory that the request does not need.
-                var isTooLarge = buffer.Length / 2 >= bytes;
-                if (buffer.Length < bytes || isTooLarge)
+                if (buffer.Length != size)
                     continue;
                 _pooledBuffers.RemoveAt(i);
                 _pooledBytes -= buffer.Length;
@@ -57,9 +51,7 @@ internal sealed class LargeBufferPool(long keptBytesMax)
             }
         }
 
-        return GC.AllocateUninitializedArray<byte>(
-            bytes > KeptBufferBytesMax ? bytes : (int)BitOperations.RoundUpToPowerOf2((uint)bytes)
-        );
+        return null;
     }
 
     /// <summary>Returns a buffer to the pool. False if it is left to the GC.</summary>

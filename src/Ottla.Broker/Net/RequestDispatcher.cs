@@ -6,6 +6,7 @@ using Ottla.Metadata.Quotas;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
+using Ottla.Runtime.Awaiting;
 using Ottla.Runtime.Loops;
 
 namespace Ottla.Broker.Net;
@@ -59,7 +60,7 @@ internal sealed partial class RequestDispatcher(
     /// Runs the handler and queues its response. The frame is not a parameter, so that this method does not keep it
     /// alive once the handler has released it.
     /// </summary>
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
+    [AsyncMethodBuilder(typeof(PooledValueTaskBuilder))]
     private async ValueTask Handle(Endpoint endpoint, long startTimestamp)
     {
         context.Timer?.Begin(context.ApiKey, context.Request);

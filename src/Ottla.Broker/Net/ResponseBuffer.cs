@@ -193,6 +193,6 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
         foreach (var splice in Writer.Splices)
             splice.Source.Dispose();
         var droppedBytes = Writer.Reset(KeptBytesMax);
-        memory.RecordDroppedBuffer(droppedBytes);
+        memory.Buffers.RecordDroppedBuffer(droppedBytes);
     }
 }

@@ -31,7 +31,8 @@ public static class WithoutEffect
         share.coordinator.threads the share coordinator uses the shared threads
         group.share.assignor.offload.,share.assignor.offload. assignments are computed on the event loop that owns the group
         group.streams.assignor.offload.,streams.assignor.offload. assignments are computed on the event loop that owns the group
-        num.network.threads,num.io.threads,background.threads,group.coordinator.threads,group.coordinator.background. all work shares one thread per processor
+        num.network.threads,num.io.threads the same threads read and handle requests, and their number follows the load, up to one per processor
+        background.threads,group.coordinator.threads,group.coordinator.background. this work runs on a shared thread pool that can use all processors
         num.replica.alter.log.dirs.threads moves between log directories use the shared threads, limited by replica.alter.log.dirs.io.max.bytes.per.second
         fetch.purgatory.,share.fetch.purgatory.,producer.purgatory.,delete.records.purgatory. delayed requests leave nothing behind to purge
         queued.max.requests each connection processes one request at a time, and queued.max.request.bytes limits their total size

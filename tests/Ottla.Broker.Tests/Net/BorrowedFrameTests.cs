@@ -44,7 +44,7 @@ public sealed class BorrowedFrameTests
         var stream = new ScriptedStream(Produce(new byte[50_000], 1));
         var serving = Serve(stream, _held, memory: memory);
         Assert.False(serving.IsCompleted);
-        await memory.Enter().WaitAsync(TestWait.Timeout);
+        Assert.Equal(0, memory.UsedBytes);
         _end.SetResult();
         await serving.WaitAsync(TestWait.Timeout);
         Assert.NotEmpty(stream.Calls);

@@ -135,7 +135,7 @@ public sealed class FrameReaderTests
     }
 
     [Fact]
-    public async Task The_memory_of_a_large_frame_is_given_back_when_it_is_released()
+    public void The_memory_of_a_large_frame_is_given_back_when_it_is_released()
     {
         var memory = Memory.Of(60_000);
         var large = Payload(100_000, new Random(1));
@@ -145,10 +145,10 @@ public sealed class FrameReaderTests
             FrameBytesMax
         );
         Assert.Equal(large, Borrow(reader)!.Value.ToArray());
-        var waiting = memory.Enter();
+        var waiting = memory.OversizeSlot.Enqueue(1).Task;
         Assert.False(waiting.IsCompleted);
         reader.Release();
-        await waiting.WaitAsync(TestWait.Timeout);
+        Assert.True(waiting.IsCompleted);
         reader.Release();
         Assert.Equal([7], Next(reader));
     }
@@ -166,7 +166,7 @@ public sealed class FrameReaderTests
     }
 
     [Fact]
-    public async Task The_memory_of_an_incomplete_frame_is_released()
+    public void The_memory_of_an_incomplete_frame_is_released()
     {
         var memory = Memory.Of(30_000);
         using (
@@ -178,10 +178,10 @@ public sealed class FrameReaderTests
         )
         {
             Assert.Null(Borrow(reader));
-            Assert.False(memory.Enter().IsCompleted);
+            Assert.Null(memory.GrowingBuffers.TryTake(1));
         }
 
-        await memory.Enter().WaitAsync(TestWait.Timeout);
+        Assert.NotNull(memory.GrowingBuffers.TryTake(LargeFrame.InitialBufferBytes));
     }
 
     [Fact]

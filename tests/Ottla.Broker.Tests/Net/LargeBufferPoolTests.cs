@@ -9,16 +9,13 @@ public sealed class LargeBufferPoolTests
     private readonly LargeBufferPool _buffers = new(keptBytesMax: 12 * MiB);
 
     [Fact]
-    public void A_returned_buffer_is_reused_if_it_fits_and_is_less_than_twice_the_requested_size()
+    public void A_returned_buffer_is_reused_once_for_the_same_size()
     {
-        byte[] small = _buffers.Rent(3 * MiB),
-            large = _buffers.Rent(8 * MiB);
-        Assert.Equal((4 * MiB, 8 * MiB), (small.Length, large.Length));
-        Assert.True(_buffers.TryKeep(small));
-        Assert.True(_buffers.TryKeep(large));
-        Assert.Same(small, _buffers.Rent(4 * MiB));
-        Assert.NotSame(large, _buffers.Rent(4 * MiB));
-        Assert.Same(large, _buffers.Rent((4 * MiB) + 1));
+        var buffer = new byte[4 * MiB];
+        Assert.True(_buffers.TryKeep(buffer));
+        Assert.Null(_buffers.TryRent(2 * MiB));
+        Assert.Same(buffer, _buffers.TryRent(4 * MiB));
+        Assert.Null(_buffers.TryRent(4 * MiB));
     }
 
     [Fact]
@@ -36,7 +33,7 @@ public sealed class LargeBufferPoolTests
         Assert.True(_buffers.TryKeep(new byte[8 * MiB]));
         Assert.True(_buffers.TryKeep(new byte[4 * MiB]));
         Assert.Equal(0, _buffers.DropUnused());
-        Assert.True(_buffers.TryKeep(_buffers.Rent(4 * MiB)));
+        Assert.True(_buffers.TryKeep(_buffers.TryRent(4 * MiB)!));
         Assert.Equal(8 * MiB, _buffers.DropUnused());
         Assert.False(_buffers.IsEmpty);
         Assert.True(_buffers.TryKeep(new byte[8 * MiB]));
@@ -44,7 +41,4 @@ public sealed class LargeBufferPoolTests
         Assert.Equal(8 * MiB, _buffers.DropUnused());
         Assert.True(_buffers.IsEmpty);
     }
-
-    [Fact]
-    public void An_oversized_buffer_is_not_rounded_up() => Assert.Equal(20 * MiB, _buffers.Rent(20 * MiB).Length);
 }

@@ -163,7 +163,7 @@ public sealed class PipelineTests
         context.Arenas.Release(abandoned);
         var next = pool.TryRent();
         Assert.NotNull(next);
-        Assert.NotSame(abandoned, next);
+        Assert.NotSame(abandoned, next.Value.Arena);
     }
 
     private static ScriptedStream Requests(int count) => new(Enumerable.Range(0, count).Select(id => Produce([0], id)));

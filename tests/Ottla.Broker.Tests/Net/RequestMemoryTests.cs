@@ -1,160 +1,214 @@
 using Ottla.Broker.Net;
+using Ottla.Runtime;
+using Ottla.TestSupport.Nodes;
 
 namespace Ottla.Broker.Tests.Net;
 
-public sealed class RequestMemoryTests
+public sealed class RequestMemoryTests : IDisposable
 {
-    private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
+    private const int KiB = 1 << 10;
+    private const int MiB = 1 << 20;
+    private const int Limit = 8 * MiB;
 
     private readonly ManualTime _time = new();
+    private readonly RequestMemory _memory;
 
-    [Fact]
-    public async Task A_request_that_finds_no_memory_waits_until_some_is_given_back()
+    public RequestMemoryTests() => _memory = Memory.Of(Limit, _time);
+
+    public void Dispose() => _memory.Dispose();
+
+    [Theory]
+    [InlineData("-1", 24L << 30, 3L << 30)]
+    [InlineData("-1", 192 * MiB, 24 * MiB)]
+    [InlineData("200000000", 24L << 30, 200_000_000)]
+    [InlineData("200000000", 192 * MiB, 24 * MiB)]
+    public void The_limit_follows_the_heap_and_the_config(string configured, long heapBytes, long expected)
     {
-        using var memory = Memory.Of(100);
-        Assert.True(memory.Enter().IsCompleted);
-        memory.AddUsage(100);
-        var waiting = memory.Enter();
-        Assert.False(waiting.IsCompleted);
-        memory.RemoveUsage(1);
-        await waiting.WaitAsync(TestWait.Timeout);
+        var network = TestNode.Settings(("queued.max.request.bytes", configured)).Network;
+        Assert.Equal(expected, ConnectionLimits.RequestBytesMax(network, new MemoryBudget(heapBytes)));
     }
 
     [Fact]
-    public void No_request_is_admitted_while_usage_stays_above_the_limit()
+    public async Task Very_large_requests_arrive_together_if_the_node_has_the_memory()
     {
-        using var memory = Memory.Of(100);
-        memory.AddUsage(300);
-        var waiting = memory.Enter();
-        memory.RemoveUsage(150);
-        Assert.False(waiting.IsCompleted);
+        using var memory = Memory.Of(3L << 30, _time);
+        var uploads = Enumerable.Range(0, 2).Select(_ => new Uploader(memory).Begin(20 * MiB, 17 * MiB)).ToList();
+        Assert.DoesNotContain(uploads, upload => upload.WaitsForMemory);
+        foreach (var upload in uploads)
+            await upload.Finish();
     }
 
     [Fact]
-    public async Task Waiting_requests_are_admitted_in_order_while_memory_is_available()
+    public void Announced_lengths_reserve_nothing_while_memory_is_plentiful()
     {
-        using var memory = Memory.Of(100);
-        memory.AddUsage(100);
-        Task[] waiting = [memory.Enter(), memory.Enter(), memory.Enter()];
-        memory.RemoveUsage(100);
-        await waiting[0].WaitAsync(TestWait.Timeout);
-        Assert.False(waiting[1].IsCompleted);
-        // The first request is slow, but leaves enough memory for the next.
-        memory.AddUsage(60);
-        await waiting[1].WaitAsync(TestWait.Timeout);
-        memory.AddUsage(60);
-        Assert.False(waiting[2].IsCompleted);
-        memory.RemoveUsage(60);
-        await waiting[2].WaitAsync(TestWait.Timeout);
+        for (var count = 0; count < 12; count++)
+            Assert.False(Begin(2 * MiB, arrivedBytes: 40 * KiB).WaitsForMemory);
+        Assert.Equal(12 * 256 * KiB, _memory.UsedBytes);
     }
 
     [Fact]
-    public void Uploads_that_began_together_grow_only_to_the_bound_although_the_heap_has_more()
+    public async Task Uploads_stay_within_the_limit_and_all_of_them_finish()
     {
-        using var memory = Memory.Of(100);
-        var uploads = Enumerable.Range(0, 5).Select(_ => BeginRequest(memory, 1)).ToList();
-        var growing = uploads.ConvertAll(upload => memory.Reserve(upload, 25).AsTask());
-        Assert.Equal([true, true, true, true, false], growing.Select(task => task.IsCompleted));
-        memory.Unreserve(25);
-        Assert.True(growing[4].IsCompleted);
+        var uploads = Enumerable.Range(0, 200).Select(_ => Begin(MiB, arrivedBytes: MiB / 2)).ToList();
+        Assert.InRange(_memory.UsedBytes, Limit / 2, Limit);
+
+        await Task.WhenAll(uploads.Select(upload => upload.Finish()));
+        Assert.Equal(0, _memory.UsedBytes);
+        Assert.NotNull(_memory.GrowingBuffers.TryTake(Limit / 2));
+        Assert.NotNull(_memory.Reservations.TryTake(Limit / 2));
+    }
+
+    [Fact]
+    public async Task A_request_that_has_arrived_passes_the_waiting_uploads()
+    {
+        Exhaust();
+        var near = Begin(100 * KiB, arrivedBytes: 100 * KiB);
+        Assert.True(near.Reading.IsCompleted);
+        await near.Finish();
+    }
+
+    [Fact]
+    public async Task A_waiting_request_passes_once_it_has_arrived()
+    {
+        Exhaust();
+        var near = Begin(100 * KiB, arrivedBytes: 50 * KiB);
+        near.Arrive(50 * KiB);
+        Assert.True(near.WaitsForMemory);
+
+        _time.Advance(TimeSpan.FromMilliseconds(1));
+        await near.Finish();
+    }
+
+    [Theory]
+    [InlineData(10, false)]
+    [InlineData(2_000, true)]
+    public async Task An_incomplete_request_passes_if_the_previous_one_was_quick(int previousMs, bool waits)
+    {
+        var client = Begin(MiB, arrivedBytes: MiB / 2);
+        _time.Advance(TimeSpan.FromMilliseconds(previousMs));
+        await client.Finish();
+
+        Exhaust();
+        Assert.Equal(waits, client.Begin(MiB, arrivedBytes: 100 * KiB).WaitsForMemory);
+    }
+
+    [Fact]
+    public void One_user_cannot_fill_the_overflow()
+    {
+        Exhaust();
+        var greedy = Enumerable.Range(0, 16).Select(_ => Begin(256 * KiB, 10 * KiB, user: "greedy")).ToList();
+        Assert.Equal(6, greedy.Count(upload => !upload.WaitsForMemory));
+        Assert.False(Begin(256 * KiB, 10 * KiB, user: "other").WaitsForMemory);
+        Assert.True(Begin(256 * KiB, 256 * KiB).Reading.IsCompleted);
+    }
+
+    [Fact]
+    public void Requests_that_pass_are_bounded_too()
+    {
+        Exhaust();
+        var arrived = Enumerable.Range(0, 5).Select(_ => Begin(MiB, arrivedBytes: MiB)).ToList();
+        Assert.Equal(2, arrived.Count(upload => upload.Reading.IsCompleted));
+    }
+
+    [Fact]
+    public async Task A_large_request_gets_its_turn_before_later_ones()
+    {
+        var holders = Enumerable.Range(0, 7).Select(_ => Begin(MiB, arrivedBytes: MiB / 2)).ToList();
+        var large = Begin(2 * MiB, arrivedBytes: MiB);
+        var later = Begin(MiB, arrivedBytes: MiB / 2);
+        Assert.True(large.WaitsForMemory && later.WaitsForMemory);
+
+        await holders[^1].Finish();
+        Assert.True(later.WaitsForMemory);
+        await holders[^2].Finish();
+        await TestWait.Until(() => !large.WaitsForMemory);
+        Assert.True(later.WaitsForMemory);
+    }
+
+    [Theory]
+    [InlineData(MiB / 2, 0, true)]
+    [InlineData(1, 0, true)]
+    [InlineData(5, 1, true)]
+    [InlineData(MiB / 2, 5_000, true)]
+    [InlineData(MiB / 2, 20_000, false)]
+    [InlineData(MiB / 2, 100_000, false)]
+    public void Only_a_stalled_or_dripping_upload_is_closed_while_others_wait(
+        int missingBytes,
+        int bytesPerSecond,
+        bool isClosed
+    )
+    {
+        var upload = Begin(MiB, arrivedBytes: MiB - missingBytes);
+        Exhaust();
+        upload.Arrive(bytesPerSecond * (int)UploadMonitor.CheckInterval.TotalSeconds);
+        _time.Advance(UploadMonitor.CheckInterval);
+        Assert.Equal(isClosed, upload.IsClosed);
+    }
+
+    [Fact]
+    public void One_check_closes_all_stalled_uploads_but_no_request_that_waits_for_memory()
+    {
+        var uploads = Exhaust();
+        var stalled = uploads.FindAll(upload => !upload.WaitsForMemory);
+        _time.Advance(UploadMonitor.CheckInterval);
+        Assert.True(stalled.Count > 1);
+        Assert.Equal(stalled, uploads.FindAll(upload => upload.IsClosed));
+    }
+
+    [Fact]
+    public async Task A_stalled_upload_is_not_closed_while_no_request_waits()
+    {
+        var upload = Begin(MiB, arrivedBytes: MiB / 2);
+        _time.Advance(100 * UploadMonitor.CheckInterval);
+        await upload.Finish();
+    }
+
+    [Fact]
+    public async Task One_request_exceeds_its_share_and_is_closed_for_the_next_if_it_stalls()
+    {
+        var small = Begin(MiB, arrivedBytes: MiB / 2);
+        var first = Begin(5 * MiB, arrivedBytes: (5 * MiB) - 1);
+        var second = Begin(5 * MiB, arrivedBytes: 4 * MiB);
+        Assert.Equal((false, true), (first.WaitsForMemory, second.WaitsForMemory));
+
+        _time.Advance(UploadMonitor.CheckInterval);
+        Assert.Equal((true, false), (first.IsClosed, small.IsClosed));
+        await second.Finish();
     }
 
     [Fact]
     public void A_large_buffer_is_reused_while_needed_and_dropped_when_idle()
     {
-        using var memory = Memory.Of(64 << 20, _time);
-        var first = memory.Rent(3 << 20);
-        memory.Return(first);
+        var buffers = _memory.Buffers;
+        var first = buffers.Rent(3 * MiB);
+        Assert.Equal(4 * MiB, first.Bytes.Length);
+        buffers.Return(first);
         for (var round = 0; round < 5; round++)
         {
-            Assert.Same(first, memory.Rent(4 << 20));
-            memory.Return(first);
-            _time.Advance(10 * Second);
+            var again = buffers.Rent(4 * MiB);
+            Assert.Same(first.Bytes, again.Bytes);
+            buffers.Return(again);
+            _time.Advance(TimeSpan.FromSeconds(10));
         }
 
-        _time.Advance(10 * Second);
-        Assert.NotSame(first, memory.Rent(4 << 20));
+        _time.Advance(TimeSpan.FromSeconds(10));
+        Assert.NotSame(first.Bytes, buffers.Rent(4 * MiB).Bytes);
         Assert.Equal(0, _time.PendingTimers);
     }
 
     [Fact]
-    public void The_slowest_upload_is_aborted_when_another_request_waits()
-    {
-        using var memory = Memory.Of(100, _time);
-        var (stalled, steady) = (BeginRequest(memory, 10), BeginRequest(memory, 10));
-        memory.AddUsage(100);
-        var waiting = memory.Enter();
-        steady.ReceivedBytes += 300_000;
-        _time.Advance(Second);
-        Assert.Equal((true, false), (stalled.IsAborted, steady.IsAborted));
-        memory.EndReceiving(stalled);
-        memory.RemoveUsage(60);
-        Assert.True(waiting.IsCompleted);
-        _time.Advance(Second);
-        Assert.Equal(0, _time.PendingTimers);
-        _time.Advance(10 * Second);
-        Assert.False(steady.IsAborted);
-    }
+    public void An_oversized_buffer_is_not_rounded_up() =>
+        Assert.Equal(20 * MiB, _memory.Buffers.Rent(20 * MiB).Bytes.Length);
 
-    [Fact]
-    public void An_upload_that_will_soon_be_done_is_waited_for()
-    {
-        using var memory = Memory.Of(100, _time);
-        var upload = BeginRequest(memory, 10);
-        memory.AddUsage(100);
-        var waiting = memory.Enter();
-        for (var i = 0; i < 4; i++)
-        {
-            upload.ReceivedBytes += 200_000;
-            _time.Advance(Second);
-        }
+    private Uploader Begin(int length, int arrivedBytes, string? user = null) =>
+        new Uploader(_memory, user).Begin(length, arrivedBytes);
 
-        Assert.False(upload.IsAborted || waiting.IsCompleted);
-    }
-
-    [Fact]
-    public void A_slow_upload_is_not_aborted_while_no_request_waits()
+    /// <summary>Begins uploads until one cannot even get its first buffer.</summary>
+    private List<Uploader> Exhaust()
     {
-        using var memory = Memory.Of(100, _time);
-        var upload = BeginRequest(memory, 10);
-        memory.AddUsage(100);
-        for (var i = 0; i < 100; i++)
-            _time.Advance(Second);
-        Assert.False(upload.IsAborted);
-    }
-
-    [Fact]
-    public void A_request_that_waits_for_memory_is_not_aborted()
-    {
-        using var memory = Memory.Of(100, _time);
-        memory.AddUsage(100);
-        var upload = new FakeIncomingRequest();
-        var waiting = memory.BeginReceiving(upload).AsTask();
-        for (var i = 0; i < 5; i++)
-            _time.Advance(Second);
-        Assert.False(upload.IsAborted || waiting.IsCompleted);
-    }
-
-    [Fact]
-    public void One_request_holds_the_oversize_slot_and_is_aborted_for_the_next_if_it_stalls()
-    {
-        using var memory = Memory.Of(100, _time);
-        var (first, second, small) = (BeginRequest(memory, 10), BeginRequest(memory, 10), BeginRequest(memory, 10));
-        Assert.True(memory.AcquireOversizeSlot(first).AsTask().IsCompleted);
-        var waiting = memory.AcquireOversizeSlot(second).AsTask();
-        Assert.False(waiting.IsCompleted);
-        _time.Advance(Second);
-        Assert.Equal((true, false, false), (first.IsAborted, second.IsAborted, small.IsAborted));
-        memory.EndReceiving(first);
-        memory.ReleaseOversizeSlot(first);
-        Assert.True(waiting.IsCompleted);
-        memory.ReleaseOversizeSlot(second);
-    }
-
-    private static FakeIncomingRequest BeginRequest(RequestMemory memory, long received)
-    {
-        var upload = new FakeIncomingRequest { ReceivedBytes = received };
-        Assert.True(memory.BeginReceiving(upload).AsTask().IsCompleted);
-        return upload;
+        List<Uploader> uploads = [];
+        while (!_memory.GrowingBuffers.HasWaiters)
+            uploads.Add(Begin(MiB, arrivedBytes: MiB / 2));
+        return uploads;
     }
 }

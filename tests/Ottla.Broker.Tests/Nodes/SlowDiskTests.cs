@@ -105,7 +105,11 @@ public sealed class SlowDiskTests : IDisposable
     [Fact]
     public async Task Large_requests_for_a_blocked_log_leave_memory_for_others_and_are_disconnected()
     {
-        await using var node = await TestNode.Start(_disk.Files);
+        await using var node = await TestNode.Start(
+            _disk.Files,
+            ("queued.max.request.bytes", "36000000"),
+            ("socket.request.max.bytes", "1000000")
+        );
         using var releasing = _disk;
         var other = await Connect(node);
         var (slow, fast) = (await other.CreateTopic("slow"), await other.CreateTopic("fast"));

@@ -41,7 +41,7 @@ internal sealed class RecordsFeature(
     /// healthy logs keep the rest.
     /// </summary>
     private readonly AppendBackPressure _backPressure = new(
-        ConnectionLimits.RequestBytesMax(node.Settings.Network, node.Host.Memory) / 3,
+        ConnectionLimits.RequestBytesMax(node.Settings.Network, node.Host.Memory) / 6,
         node.Host.Time
     );
 
