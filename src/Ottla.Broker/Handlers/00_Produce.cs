@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Ottla.Broker.Incidents;
 using Ottla.Broker.Metrics.Recording;
 using Ottla.Broker.Net;
@@ -8,6 +9,7 @@ using Ottla.Log;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
+using Ottla.Runtime.Awaiting;
 using Ottla.Runtime.Capacity;
 using Ottla.Runtime.Loops;
 
@@ -82,6 +84,7 @@ internal sealed class Produce(
         return AppendAndCommit(call);
     }
 
+    [AsyncMethodBuilder(typeof(PooledValueTaskBuilder<>))]
     private async ValueTask<HandlerResult> AppendAndCommit(ProduceCall call)
     {
         try
@@ -230,13 +233,16 @@ internal sealed class Produce(
         }
 
         call.Queued ??= call.Context.Arena.TakeList<(AdmittedBatch, QueuedAppend)>(capacity: 1);
-        call.Queued.Add((batch, appends.Enqueue(pending, call.WantsAllReplicas, turn)));
+        var queued = QueuedAppend.Of(pending, call.WantsAllReplicas, call.Context.Arena);
+        appends.Enqueue(queued, turn);
+        call.Queued.Add((batch, queued));
     }
 
     /// <summary>
     /// Waits until the request's queued batches have been written. They still use the frame, so even a request that has
     /// failed must wait for them.
     /// </summary>
+    [AsyncMethodBuilder(typeof(PooledValueTaskBuilder))]
     private async ValueTask WaitForQueuedBatches(ProduceCall call)
     {
         if (call.Queued is null)
@@ -255,6 +261,8 @@ internal sealed class Produce(
             CompleteBatch(call, batch, outcome, appended);
         }
 
+        // The list belongs to the arena, and its batches would keep the frame alive during the commit wait.
+        call.Queued.Clear();
         call.Queued = null;
     }
 

@@ -10,6 +10,7 @@ using Ottla.Metadata.Quotas;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
+using Ottla.Runtime.Awaiting;
 using Ottla.Runtime.Files;
 using Ottla.Security.Authorization;
 
@@ -125,7 +126,7 @@ internal sealed class Fetch(
         };
     }
 
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    [AsyncMethodBuilder(typeof(PooledValueTaskBuilder<>))]
     private async ValueTask<FetchResponse?> WaitAndRespond(
         FetchPlan plan,
         FetchReader reader,

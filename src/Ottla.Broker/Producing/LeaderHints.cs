@@ -20,27 +20,35 @@ internal readonly struct LeaderHints(PartitionFinder finder, short version, bool
         {
             foreach (var partition in topic.PartitionResponses)
             {
-                if (partition.ErrorCode != ErrorCode.NotLeaderOrFollower)
-                    continue;
-                if (finder.LeaderOf(topic.Name, topic.TopicId, byId, partition.Index, listener) is not { } leader)
-                    continue;
-                partition.CurrentLeader.LeaderId = leader.Leader;
-                partition.CurrentLeader.LeaderEpoch = leader.Epoch.Value;
-                if (leader.Endpoint is not { } address)
-                    continue;
-                var isEndpointListed = response.NodeEndpoints.Exists(node => node.NodeId == leader.Leader);
-                if (isEndpointListed)
-                    continue;
-                response.NodeEndpoints.Add(
-                    new()
-                    {
-                        NodeId = leader.Leader,
-                        Host = address.Host,
-                        Port = address.Port,
-                        Rack = leader.Rack,
-                    }
-                );
+                if (partition.ErrorCode == ErrorCode.NotLeaderOrFollower)
+                    AddHint(response, topic, partition);
             }
         }
+    }
+
+    private void AddHint(
+        ProduceResponse response,
+        ProduceResponse.TopicProduceResponse topic,
+        ProduceResponse.PartitionProduceResponse partition
+    )
+    {
+        if (finder.LeaderOf(topic.Name, topic.TopicId, byId, partition.Index, listener) is not { } leader)
+            return;
+        partition.CurrentLeader.LeaderId = leader.Leader;
+        partition.CurrentLeader.LeaderEpoch = leader.Epoch.Value;
+        if (leader.Endpoint is not { } address)
+            return;
+        var isEndpointListed = response.NodeEndpoints.Exists(node => node.NodeId == leader.Leader);
+        if (isEndpointListed)
+            return;
+        response.NodeEndpoints.Add(
+            new()
+            {
+                NodeId = leader.Leader,
+                Host = address.Host,
+                Port = address.Port,
+                Rack = leader.Rack,
+            }
+        );
     }
 }

@@ -1,4 +1,6 @@
+using System.Runtime.CompilerServices;
 using Ottla.Broker.Net;
+using Ottla.Runtime.Awaiting;
 
 namespace Ottla.Broker.Replication;
 
@@ -24,6 +26,10 @@ internal sealed class AppendBackPressure(long queuedBytesMax, TimeProvider time)
 
     private static readonly TimeSpan _checkInterval = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>
+    /// The requests that wait for a slow log. Those that wait for a busy log do not count, so that they write no counter
+    /// that all threads share.
+    /// </summary>
     private long _queuedBytes;
 
     /// <summary>
@@ -59,6 +65,7 @@ internal sealed class AppendBackPressure(long queuedBytesMax, TimeProvider time)
 
     private static IOException CreateDropException() => new("The request waited for a log directory that hangs");
 
+    [AsyncMethodBuilder(typeof(PooledValueTaskBuilder))]
     private async ValueTask WaitOrDrop(
         Task done,
         Partition partition,
@@ -67,12 +74,18 @@ internal sealed class AppendBackPressure(long queuedBytesMax, TimeProvider time)
         RequestContext context
     )
     {
-        Interlocked.Add(ref _queuedBytes, context.FrameBytes);
+        var isCounted = false;
         while (!done.IsCompleted)
         {
+            if (!isCounted && partition.WriteMonitor.IsSlow)
+            {
+                Interlocked.Add(ref _queuedBytes, context.FrameBytes);
+                isCounted = true;
+            }
+
             await done.WaitAsync(_checkInterval, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-            if (!mayDrop || !partition.WriteMonitor.IsHung)
+            if (done.IsCompleted || !mayDrop || !partition.WriteMonitor.IsHung)
                 continue;
 
             // Drop the request if the memory is used up, or if its producer has disconnected. A producer reconnects and
@@ -81,6 +94,7 @@ internal sealed class AppendBackPressure(long queuedBytesMax, TimeProvider time)
                 partition.AppendQueue.FailIfNotStarted(append, CreateDropException());
         }
 
-        Interlocked.Add(ref _queuedBytes, -context.FrameBytes);
+        if (isCounted)
+            Interlocked.Add(ref _queuedBytes, -context.FrameBytes);
     }
 }

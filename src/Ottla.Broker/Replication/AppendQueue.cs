@@ -23,6 +23,11 @@ namespace Ottla.Broker.Replication;
 /// </item>
 /// </list>
 /// <para>
+/// An appender writes once, and then gives up its role. The next thread that ends its turn writes the batches that have
+/// arrived meanwhile, and sends their responses. A busy partition therefore wakes no thread, and its responses are
+/// spread over all threads.
+/// </para>
+/// <para>
 /// Any thread. Each connection has one request at a time, which bounds the queue. If an append throws, the exception is
 /// rethrown in each request whose batch it included.
 /// </para>
@@ -32,8 +37,9 @@ internal sealed class AppendQueue
     private readonly Lock _gate = new();
     private readonly Partition _partition;
 
-    /// <summary>The delegate of <see cref="Drain"/>, cached to avoid an allocation per use.</summary>
+    // These delegates are cached to avoid an allocation per use.
     private readonly Action _drain;
+    private readonly Action _drainUnlessBusy;
     private List<QueuedAppend> _waiting = [];
 
     /// <summary>
@@ -49,7 +55,15 @@ internal sealed class AppendQueue
     /// </summary>
     private bool _hasAppender;
 
-    public AppendQueue(Partition partition) => (_partition, _drain) = (partition, Drain);
+    /// <summary>The turn that was last given <see cref="DrainUnlessBusy"/>, until some thread has called that.</summary>
+    private Turn? _turnThatDrains;
+
+    public AppendQueue(Partition partition)
+    {
+        _partition = partition;
+        _drain = Drain;
+        _drainUnlessBusy = DrainUnlessBusy;
+    }
 
     /// <summary>Appends on the calling thread, unless the partition is busy or slow.</summary>
     public bool TryAppendNow(ref PendingBatch batch, bool wantsAllReplicas, out PartitionAppend outcome)
@@ -59,7 +73,8 @@ internal sealed class AppendQueue
             return false;
         lock (_gate)
         {
-            if (_hasAppender)
+            // The batch must not overtake a waiting one, which can be from the same producer.
+            if (_hasAppender || _waiting.Count > 0)
                 return false;
             _hasAppender = true;
         }
@@ -71,38 +86,30 @@ internal sealed class AppendQueue
         }
         finally
         {
-            EndOrHandOverAppenderRole();
+            EndAppenderRole();
         }
     }
 
     /// <summary>
-    /// Queues a batch, and schedules an appender if there is none. If this broker is not the leader, the returned
-    /// append has already failed.
+    /// Queues a batch, and schedules its write. If this broker is not the leader, the append fails at once.
     /// </summary>
-    /// <param name="batch">Its bytes must stay valid until the append is done.</param>
-    /// <param name="wantsAllReplicas">acks=all.</param>
     /// <param name="turn">
-    /// The current polling round, if the batch may be appended at the end of that round. If null, a disk thread appends
-    /// the batch.
+    /// The current polling round, if the batch shares a write at the end of that round, for which its request waits.
     /// </param>
-    public QueuedAppend Enqueue(in PendingBatch batch, bool wantsAllReplicas, Turn? turn)
+    public void Enqueue(QueuedAppend append, Turn? turn)
     {
-        var append = new QueuedAppend(batch, wantsAllReplicas);
         lock (_gate)
         {
             if (TryRefuseAsNonLeader(append))
-                return append;
+                return;
             _waiting.Add(append);
-            if (_hasAppender)
-                return append;
-            _hasAppender = true;
+            var isScheduled = _hasAppender || (turn is not null && turn == _turnThatDrains);
+            if (isScheduled)
+                return;
+            _turnThatDrains = turn;
         }
 
-        if (turn is null || _partition.WriteMonitor.IsSlow)
-            _partition.WriteMonitor.PostToDiskThread(_drain);
-        else
-            turn.AtEnd(_drain);
-        return append;
+        ScheduleDrain(turn);
     }
 
     /// <summary>Fails a batch with the fault, unless its write has begun.</summary>
@@ -135,6 +142,47 @@ internal sealed class AppendQueue
         return true;
     }
 
+    /// <summary>
+    /// Makes sure that the waiting batches are written. The calling thread does not write them now, because it may have
+    /// responses to send first.
+    /// </summary>
+    private void ScheduleDrain(Turn? sharedTurn)
+    {
+        if (_partition.WriteMonitor.IsSlow)
+            DrainOnDiskThreadUnlessBusy();
+        else if (sharedTurn is not null)
+            sharedTurn.AtEnd(_drainUnlessBusy);
+        else
+            Turn.ResumeSoon(_drainUnlessBusy);
+    }
+
+    private void DrainUnlessBusy()
+    {
+        if (_partition.WriteMonitor.IsSlow)
+            DrainOnDiskThreadUnlessBusy();
+        else if (TryBecomeAppender())
+            Drain();
+    }
+
+    private void DrainOnDiskThreadUnlessBusy()
+    {
+        if (TryBecomeAppender())
+            _partition.WriteMonitor.PostToDiskThread(_drain);
+    }
+
+    /// <summary>Returns false if no batch waits, or if another appender will schedule their write.</summary>
+    private bool TryBecomeAppender()
+    {
+        lock (_gate)
+        {
+            _turnThatDrains = null;
+            if (_hasAppender || _waiting.Count == 0)
+                return false;
+            _hasAppender = true;
+            return true;
+        }
+    }
+
     /// <summary>Appends all waiting batches. Only the appender calls it.</summary>
     private void Drain()
     {
@@ -144,27 +192,26 @@ internal sealed class AppendQueue
         var firstWantsAllReplicas = _beingWritten.Count > 0 && _beingWritten[0].WantsAllReplicas;
         AppendBatchesWithAcksMode(firstWantsAllReplicas);
         AppendBatchesWithAcksMode(!firstWantsAllReplicas);
-        _beingWritten.Clear();
-        EndOrHandOverAppenderRole();
+        Invariant.That(_beingWritten.Count == 0);
+        EndAppenderRole();
     }
 
-    /// <summary>
-    /// Ends this thread's role as the appender, or passes the role to a disk thread if more batches have arrived.
-    /// </summary>
-    private void EndOrHandOverAppenderRole()
+    private void EndAppenderRole()
     {
         lock (_gate)
         {
-            _hasAppender = _waiting.Count > 0;
-            if (!_hasAppender)
+            Invariant.That(_hasAppender);
+            _hasAppender = false;
+            if (_waiting.Count == 0)
                 return;
         }
 
-        _partition.WriteMonitor.PostToDiskThread(_drain);
+        ScheduleDrain(sharedTurn: null);
     }
 
     /// <summary>
-    /// Appends those of the appender's batches that have this acks mode in one write, and completes them.
+    /// Appends those of the appender's batches that have this acks mode in one write, completes them, and removes
+    /// them from its list.
     /// </summary>
     private void AppendBatchesWithAcksMode(bool wantsAllReplicas)
     {
@@ -181,12 +228,17 @@ internal sealed class AppendQueue
             return;
         var (outcome, fault) = Append(_batchBuffer.AsSpan(0, count), wantsAllReplicas);
         // The append has stored each batch's result in the array, in the same order.
-        var index = 0;
-        foreach (var append in _beingWritten)
+        var (completedCount, keptCount) = (0, 0);
+        for (var index = 0; index < _beingWritten.Count; index++)
         {
+            var append = _beingWritten[index];
             if (append.WantsAllReplicas == wantsAllReplicas)
-                append.Complete(outcome, _batchBuffer[index++], fault);
+                append.Complete(outcome, _batchBuffer[completedCount++], fault);
+            else
+                _beingWritten[keptCount++] = append;
         }
+
+        _beingWritten.RemoveRange(keptCount, completedCount);
 
         // The batches refer to the frames of their requests, which must not be kept alive.
         _batchBuffer.AsSpan(0, count).Clear();
@@ -207,45 +259,5 @@ internal sealed class AppendQueue
         {
             return (default, ExceptionDispatchInfo.Capture(fault));
         }
-    }
-}
-
-/// <summary>One batch in an <see cref="AppendQueue"/>, and its outcome. Only its request may wait for it.</summary>
-internal sealed class QueuedAppend(PendingBatch batch, bool wantsAllReplicas)
-{
-    /// <summary>A sentinel for <see cref="_waiter"/>, meaning that the outcome is known.</summary>
-    private static readonly TaskCompletionSource _completed = new();
-
-    private PendingBatch _batch = batch;
-    private PartitionAppend _outcome;
-    private ExceptionDispatchInfo? _fault;
-    private TaskCompletionSource? _waiter;
-
-    public bool WantsAllReplicas => wantsAllReplicas;
-
-    public ref readonly PendingBatch Batch => ref _batch;
-
-    /// <summary>Completes when <see cref="GetOutcome"/> is known. Allocates only if that is not yet so.</summary>
-    public Task WhenDone()
-    {
-        if (Volatile.Read(ref _waiter) == _completed)
-            return Task.CompletedTask;
-        var waiter = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var isStillPending = Interlocked.CompareExchange(ref _waiter, waiter, null) is null;
-        return isStillPending ? waiter.Task : Task.CompletedTask;
-    }
-
-    public void Complete(in PartitionAppend outcome, in PendingBatch appended, ExceptionDispatchInfo? fault)
-    {
-        (_outcome, _batch, _fault) = (outcome, appended, fault);
-        Interlocked.Exchange(ref _waiter, _completed)?.SetResult();
-    }
-
-    /// <summary>What <see cref="Partition.Append"/> returned or threw.</summary>
-    public PartitionAppend GetOutcome(out PendingBatch appended)
-    {
-        _fault?.Throw();
-        appended = _batch;
-        return _outcome;
     }
 }

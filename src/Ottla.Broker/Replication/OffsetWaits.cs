@@ -35,12 +35,14 @@ internal sealed class OffsetWaits
     private readonly Lock _gate = new();
 
     /// <summary>
-    /// Null while there are no waiters. It is not sorted by offset, so a waiter completes only after those that were
-    /// added before it.
+    /// The oldest waiter, which links to the later ones. They are not sorted by offset, so a waiter completes only after
+    /// those that were added before it.
     /// </summary>
-    private Queue<Waiter>? _waiting;
+    private volatile Waiter? _first;
+    private Waiter? _last;
+    private int _count;
 
-    public bool IsEmpty => Volatile.Read(ref _waiting) is null;
+    public bool IsEmpty => _first is null;
 
     /// <summary>
     /// Waits until the watermark reaches the offset. The caller must then read the watermark and call
@@ -54,11 +56,14 @@ internal sealed class OffsetWaits
     {
         lock (_gate)
         {
-            var waiting = _waiting ??= new();
-            if (waiting.Count >= WaitingMax)
+            if (_count >= WaitingMax)
                 return _queueFullResult;
+
             var waiter = new Waiter(upTo, resumesInTurn);
-            waiting.Enqueue(waiter);
+            _last?.Next = waiter;
+            _last = waiter;
+            _first ??= waiter;
+            _count++;
             return waiter.Task;
         }
     }
@@ -70,13 +75,8 @@ internal sealed class OffsetWaits
             return;
         lock (_gate)
         {
-            while (_waiting is { } waiting && waiting.TryPeek(out var first) && first.UpTo <= watermark)
-            {
-                waiting.Dequeue();
-                first.Complete(outcome);
-                if (waiting.Count == 0)
-                    _waiting = null;
-            }
+            while (_first is { } first && first.UpTo <= watermark)
+                CompleteFirst(outcome);
         }
     }
 
@@ -87,10 +87,20 @@ internal sealed class OffsetWaits
             return;
         lock (_gate)
         {
-            foreach (var waiter in _waiting ?? [])
-                waiter.Complete(error);
-            _waiting = null;
+            while (_first is not null)
+                CompleteFirst(error);
         }
+    }
+
+    /// <summary>The caller must hold the lock.</summary>
+    private void CompleteFirst(ErrorCode outcome)
+    {
+        var first = _first!;
+        _first = first.Next;
+        if (_first is null)
+            _last = null;
+        _count--;
+        first.Complete(outcome);
     }
 
     private sealed class Waiter(Offset upTo, bool resumesInTurn)
@@ -101,6 +111,8 @@ internal sealed class OffsetWaits
         private ErrorCode _outcome;
 
         public Offset UpTo => upTo;
+
+        public Waiter? Next { get; set; }
 
         public void Complete(ErrorCode outcome)
         {

@@ -318,10 +318,11 @@ internal sealed class Segment
     {
         var coalesced = ArrayPool<byte>.Shared.Rent(bytes);
         var filled = 0;
-        foreach (var buffer in buffers)
+        // An enumerator of the interface would be allocated.
+        for (var index = 0; index < buffers.Count; index++)
         {
-            buffer.Span.CopyTo(coalesced.AsSpan(filled));
-            filled += buffer.Length;
+            buffers[index].Span.CopyTo(coalesced.AsSpan(filled));
+            filled += buffers[index].Length;
         }
 
         Invariant.That(filled == bytes);

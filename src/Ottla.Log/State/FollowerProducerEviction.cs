@@ -57,12 +57,17 @@ internal static class FollowerProducerEviction
         if (oldest.Count < ProducersEvictedMin)
             return false;
 
-        FenceProducers(log, oldest);
+        Evict(log, oldest);
+        return true;
+    }
+
+    private static void Evict(LogState log, HashSet<long> producerIds)
+    {
+        FenceProducers(log, producerIds);
         // The allowance for the producers loaded at startup ends with the first eviction.
         log.Producers.ProducerCountAtStartup = 0;
-        producers.RemoveWhere(entry => oldest.Contains(entry.ProducerId));
+        log.Producers.StateOrNull!.RemoveWhere(entry => producerIds.Contains(entry.ProducerId));
         log.Producers.UpdateNodeProducerCount(log);
-        return true;
     }
 
     /// <summary>

@@ -4,6 +4,7 @@ using Ottla.Broker.Tests.Nodes;
 using Ottla.Log;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
 using Ottla.Runtime.Files;
 using Ottla.Runtime.Loops;
 using Ottla.TestSupport.Nodes;
@@ -80,6 +81,46 @@ public sealed class AppendQueueTests
     }
 
     [Fact]
+    public void The_appender_of_a_busy_partition_writes_the_later_batches_at_the_end_of_its_turn()
+    {
+        var weather = HostPartition("weather");
+        QueuedAppend? later = null;
+        _fault = _ =>
+        {
+            later ??= Add(turn: null, weather, "arrives during the write");
+            return null;
+        };
+
+        var turn = new Turn();
+        turn.Begin(isShared: false);
+        var first = PendingBatchOf(Batch.Of("first"));
+        Assert.True(weather.AppendQueue.TryAppendNow(ref first, wantsAllReplicas: true, out _));
+        var overtaking = PendingBatchOf(Batch.Of("must not overtake"));
+        Assert.False(weather.AppendQueue.TryAppendNow(ref overtaking, wantsAllReplicas: true, out _));
+        var done = later!.WhenDone();
+        Assert.False(done.IsCompleted);
+
+        turn.End();
+        Assert.True(done.IsCompleted);
+        Assert.Equal(2, weather.Log!.LogEndOffset.Value);
+    }
+
+    [Fact]
+    public void A_batch_does_not_wait_for_the_end_of_the_turn_that_has_queued_an_earlier_one()
+    {
+        var weather = HostPartition("weather");
+        var (longTurn, shortTurn) = (new Turn(), new Turn());
+        longTurn.Begin(isShared: true);
+        Add(longTurn, weather, "a");
+        shortTurn.Begin(isShared: true);
+        Add(shortTurn, weather, "b");
+
+        shortTurn.End();
+        Assert.Equal(2, weather.Log!.LogEndOffset.Value);
+        longTurn.End();
+    }
+
+    [Fact]
     public async Task A_batch_behind_a_hung_write_is_dropped_if_its_producer_has_disconnected()
     {
         using var disk = new BlockingDisk();
@@ -132,9 +173,17 @@ public sealed class AppendQueueTests
         int sequence = -1
     )
     {
-        var bytes = (producerId < 0 ? Batch.Of(value) : Batch.From(producerId, sequence, value)).Memory.ToArray();
+        var batch = PendingBatchOf(producerId < 0 ? Batch.Of(value) : Batch.From(producerId, sequence, value));
+        var append = QueuedAppend.Of(batch, wantsAllReplicas: true, RequestArena.None);
+        partition.AppendQueue.Enqueue(append, turn);
+        return append;
+    }
+
+    private static PendingBatch PendingBatchOf(Records records)
+    {
+        var bytes = records.Memory.ToArray();
         Assert.True(BatchHeader.TryRead(bytes, out var header));
-        return partition.AppendQueue.Enqueue(new PendingBatch(bytes, header), wantsAllReplicas: true, turn);
+        return new PendingBatch(bytes, header);
     }
 
     private Partition HostPartition(string name)

@@ -119,7 +119,7 @@ public sealed class PartitionsTests : IAsyncDisposable
     {
         using var link = new LeaderLink(new("127.0.0.1", 1), _fetcherContext);
         link.BeginFetch(partitions);
-        _ = link.SendFetch(new()).AsTask();
+        _ = link.SendFetch(new ReusedFetchMessages(), request: new()).AsTask();
         link.AbandonFetch();
         _fixture.Time.Advance(100);
         link.EndFetch(hasResponse: false, out var wasAbandoned);

@@ -102,7 +102,8 @@ internal sealed class Producers(ClusterModel cluster, RealBroker broker)
             return outcome;
 
         turn?.Begin(isShared: true);
-        var queued = queue.Enqueue(batch, wantsAllReplicas, turn);
+        var queued = QueuedAppend.Of(batch, wantsAllReplicas, RequestArena.None);
+        queue.Enqueue(queued, turn);
         turn?.End();
         _queuedCount++;
         Scheduler.Await(queued.WhenDone());

@@ -35,4 +35,7 @@ internal sealed class FetchLoopRun
 
     /// <summary>Whether another run has taken over, so that this run must end after its current command.</summary>
     public bool IsReplaced { get; set; }
+
+    /// <summary>Only the run itself uses it. Its commands copy what they need from a response.</summary>
+    public ReusedFetchMessages Messages { get; set; } = new();
 }

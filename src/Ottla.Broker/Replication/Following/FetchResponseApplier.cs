@@ -46,6 +46,12 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
     private const int CopiedBytesMax = 32 << 20;
 
     /// <summary>
+    /// Smaller copies would fill the young generation, and so cause most garbage collections. Larger ones are not pooled,
+    /// because each thread would keep one.
+    /// </summary>
+    private const int PooledCopyBytesMax = 128 << 10;
+
+    /// <summary>
     /// A run that applies this many commands within the stall limit is only busy with a large response. Moving thousands of
     /// fast appends to other threads would slow them down.
     /// </summary>
@@ -316,9 +322,22 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
             return;
         }
 
-        // The records are copied, because the response is disposed before the disk thread has appended them.
-        var withCopiedRecords = command with { Records = command.Records.ToArray() };
-        TrackUntilDisposal(ApplyOnDiskThread(partition, withCopiedRecords));
+        TrackUntilDisposal(ApplyCopyOnDiskThread(partition, command));
+    }
+
+    /// <summary>
+    /// The records are copied before the first wait, because the response is disposed before they are appended.
+    /// </summary>
+    private async Task ApplyCopyOnDiskThread(Partition partition, FollowerCommand command)
+    {
+        var length = command.Records.Length;
+        var isPooled = length <= PooledCopyBytesMax;
+        var copy = isPooled ? ArrayPool<byte>.Shared.Rent(length) : GC.AllocateUninitializedArray<byte>(length);
+        command.Records.CopyTo(copy);
+        command = command with { Records = copy.AsMemory(0, length) };
+        await ApplyOnDiskThread(partition, command).ConfigureAwait(false);
+        if (isPooled)
+            ArrayPool<byte>.Shared.Return(copy);
     }
 
     /// <summary>

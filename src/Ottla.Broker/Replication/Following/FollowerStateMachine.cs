@@ -1,5 +1,6 @@
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
 
 namespace Ottla.Broker.Replication.Following;
 
@@ -65,6 +66,7 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
 
     /// <summary>The topics of the request that is being built. It is a field only to be reused.</summary>
     private readonly Dictionary<Uuid, FetchRequest.FetchTopic> _requestTopics = [];
+    private RequestArena _requestArena = RequestArena.None;
     private int _suspendedCount;
     private int _sessionId;
     private int _sessionEpoch = InitialSessionEpoch;
@@ -125,8 +127,10 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
     /// <summary>
     /// Builds the next fetch request. Returns null if there is nothing to fetch before <see cref="NextDueMs"/>.
     /// </summary>
-    public FetchRequest? BuildNextFetch(long nowMs)
+    /// <param name="arena">Supplies the request's topics and partitions. Without one, they are allocated.</param>
+    public FetchRequest? BuildNextFetch(long nowMs, RequestArena? arena = null)
     {
+        _requestArena = arena ?? RequestArena.None;
         EndExpiredDelays(nowMs);
         var isFullFetch = _sessionEpoch == InitialSessionEpoch;
         var request = new FetchRequest
@@ -477,23 +481,23 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
     {
         if (!_requestTopics.TryGetValue(partition.Key.TopicId, out var topic))
         {
-            _requestTopics.Add(partition.Key.TopicId, topic = new() { TopicId = partition.Key.TopicId });
+            topic = _requestArena.Take<FetchRequest.FetchTopic>();
+            topic.TopicId = partition.Key.TopicId;
+            topic.Partitions = _requestArena.TakeList<FetchRequest.FetchPartition>();
+            _requestTopics.Add(topic.TopicId, topic);
             request.Topics.Add(topic);
         }
 
         var position = partition.Position;
-        topic.Partitions.Add(
-            new()
-            {
-                Partition = partition.Key.Partition,
-                CurrentLeaderEpoch = partition.Epoch.Value,
-                FetchOffset = position.LogEnd.Value,
-                LastFetchedEpoch = position.LastEpoch.Value,
-                LogStartOffset = position.LogStart.Value,
-                PartitionMaxBytes = limits.PartitionBytesMax,
-                HighWatermark = position.HighWatermark.Value,
-            }
-        );
+        var requested = _requestArena.Take<FetchRequest.FetchPartition>();
+        requested.Partition = partition.Key.Partition;
+        requested.CurrentLeaderEpoch = partition.Epoch.Value;
+        requested.FetchOffset = position.LogEnd.Value;
+        requested.LastFetchedEpoch = position.LastEpoch.Value;
+        requested.LogStartOffset = position.LogStart.Value;
+        requested.PartitionMaxBytes = limits.PartitionBytesMax;
+        requested.HighWatermark = position.HighWatermark.Value;
+        topic.Partitions.Add(requested);
         partition.LastRequested = (partition.Epoch, position.LogEnd);
         partition.IsInSession = true;
         // It may have been unfollowed and followed again since the last request.

@@ -85,7 +85,7 @@ internal sealed class LeaderLink : IDisposable
         }
     }
 
-    public ValueTask<Answer<FetchResponse>> SendFetch(FetchRequest request)
+    public ValueTask<Answer<FetchResponse>> SendFetch(ReusedFetchMessages api, FetchRequest request)
     {
         NodeLink link;
         lock (_gate)
@@ -97,7 +97,7 @@ internal sealed class LeaderLink : IDisposable
                 StartGracePeriod();
         }
 
-        return link.Send(NodeApis.Fetch, request, _context.RequestTimeoutMs);
+        return link.Send(api, request, _context.RequestTimeoutMs);
     }
 
     /// <summary>Called when the fetch has got its response or has failed.</summary>

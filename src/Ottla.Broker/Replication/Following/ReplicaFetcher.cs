@@ -171,7 +171,7 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
                     continue;
                 // This is usually the only await that suspends. It stays in this method, because a separate async
                 // method would allocate for each fetch.
-                using var response = await _link.SendFetch(request).ConfigureAwait(false);
+                using var response = await _link.SendFetch(run.Messages, request).ConfigureAwait(false);
                 await HandleResponse(response, run).ConfigureAwait(false);
             }
         }
@@ -204,7 +204,8 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
             woken = _wakeSignal.Task;
             var nowMs = _context.NowMs;
             outOfRange = _stateMachine.GetOutOfRangePartitions(nowMs);
-            request = _stateMachine.BuildNextFetch(nowMs);
+            run.Messages.Arena.Reset();
+            request = _stateMachine.BuildNextFetch(nowMs, run.Messages.Arena);
             dueMs = _stateMachine.NextDueMs;
         }
 
@@ -225,6 +226,7 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
         _link.EndFetch(response.HasMessage, out var wasAbandoned);
         if (!response.HasMessage)
         {
+            run.Messages = new();
             lock (_stateMachine)
                 _stateMachine.ResetSession();
             if (!wasAbandoned)

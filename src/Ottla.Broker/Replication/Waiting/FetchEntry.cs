@@ -42,6 +42,9 @@ internal sealed class FetchEntry : IReusable
     /// <summary>The partition at which the <see cref="FetchWatch"/> has registered this entry.</summary>
     public Partition? WatchedPartition { get; set; }
 
+    /// <summary>Its index among the subscriptions of <see cref="WatchedPartition"/>, under their lock.</summary>
+    public int SubscriptionIndex { get; set; }
+
     /// <summary>Whether the client has removed it from the session. Changed only by <see cref="FetchWatch"/>.</summary>
     public bool IsForgotten { get; set; }
 

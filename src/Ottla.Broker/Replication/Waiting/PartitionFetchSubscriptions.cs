@@ -29,8 +29,16 @@ internal enum FetchSignal
 /// </remarks>
 internal sealed class PartitionFetchSubscriptions
 {
+    /// <summary>
+    /// If more fetches watch the partition, they resume on the thread pool. One thread would need over a millisecond for
+    /// their responses, whatever the number of processors.
+    /// </summary>
+    public const int ResumedInTurnMax = 64;
+
     private readonly Lock _gate = new();
-    private List<Subscription>? _subscriptions;
+
+    /// <summary>In the order of their arrival. A removed subscription leaves a gap, until half are gaps.</summary>
+    private List<Subscription?>? _subscriptions;
     private volatile int _subscriptionCount;
 
     /// <summary>For share partitions, which queue their fetches themselves.</summary>
@@ -41,8 +49,9 @@ internal sealed class PartitionFetchSubscriptions
         lock (_gate)
         {
             var subscriptions = _subscriptions ??= [];
+            entry.SubscriptionIndex = subscriptions.Count;
             subscriptions.Add(new(watch, entry, signals));
-            _subscriptionCount = subscriptions.Count;
+            _subscriptionCount++;
         }
 
         // The caller reads the partition next. See Wake.
@@ -54,12 +63,11 @@ internal sealed class PartitionFetchSubscriptions
         lock (_gate)
         {
             var subscriptions = _subscriptions!;
-            var index = subscriptions.Count - 1;
-            while (index >= 0 && subscriptions[index].Entry != entry)
-                index--;
-            Invariant.That(index >= 0);
-            subscriptions.RemoveAt(index);
-            _subscriptionCount = subscriptions.Count;
+            Invariant.That(subscriptions[entry.SubscriptionIndex]?.Entry == entry);
+            subscriptions[entry.SubscriptionIndex] = null;
+            _subscriptionCount--;
+            if (2 * _subscriptionCount <= subscriptions.Count)
+                RemoveGaps(subscriptions);
         }
     }
 
@@ -79,12 +87,22 @@ internal sealed class PartitionFetchSubscriptions
             return;
         lock (_gate)
         {
-            foreach (var subscription in _subscriptions ?? [])
+            var resumingTurn = _subscriptionCount <= ResumedInTurnMax ? turn : null;
+            foreach (var slot in _subscriptions!)
             {
+                if (slot is not { } subscription)
+                    continue;
                 if ((subscription.Signals & signal) != 0 && !subscription.Entry.HasUnreadChange)
-                    subscription.Watch.MarkChanged(subscription.Entry, turn);
+                    subscription.Watch.MarkChanged(subscription.Entry, resumingTurn);
             }
         }
+    }
+
+    private static void RemoveGaps(List<Subscription?> subscriptions)
+    {
+        subscriptions.RemoveAll(static slot => slot is null);
+        for (var index = 0; index < subscriptions.Count; index++)
+            subscriptions[index]!.Value.Entry.SubscriptionIndex = index;
     }
 
     private readonly record struct Subscription(FetchWatch Watch, FetchEntry Entry, FetchSignal Signals);

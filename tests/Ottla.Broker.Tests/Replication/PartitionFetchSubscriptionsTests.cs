@@ -1,0 +1,57 @@
+using Ottla.Broker.Replication.Waiting;
+using Ottla.Runtime.Loops;
+
+namespace Ottla.Broker.Tests.Replication;
+
+public sealed class PartitionFetchSubscriptionsTests
+{
+    private readonly PartitionFetchSubscriptions _subscriptions = new();
+
+    [Theory]
+    [InlineData(PartitionFetchSubscriptions.ResumedInTurnMax, true)]
+    [InlineData(1_000, false)]
+    public async Task Only_a_few_fetches_resume_on_the_thread_that_has_appended(int fetchCount, bool resumeInTurn)
+    {
+        var fetches = Enumerable.Range(0, fetchCount).Select(_ => WaitAndReturnTurn()).ToList();
+        var turn = new Turn();
+        turn.Begin(isShared: false);
+        _subscriptions.Wake(FetchSignal.HighWatermark, turn);
+        turn.End();
+
+        var resumedIn = await Task.WhenAll(fetches).WaitAsync(TestWait.Timeout);
+        Assert.All(resumedIn, each => Assert.Same(resumeInTurn ? turn : null, each));
+    }
+
+    [Fact]
+    public void The_remaining_fetches_are_woken_in_their_order_whichever_were_removed()
+    {
+        var (random, watch) = (new Random(1), new FetchWatch());
+        List<FetchEntry> subscribed = [];
+        for (var step = 0; step < 2_000; step++)
+        {
+            if (subscribed.Count > 0 && random.Next(2) == 0)
+            {
+                var removed = subscribed[random.Next(subscribed.Count)];
+                _subscriptions.Remove(removed);
+                subscribed.Remove(removed);
+            }
+            else
+            {
+                subscribed.Add(new FetchEntry());
+                _subscriptions.Add(watch, subscribed[^1], FetchSignal.LogEnd);
+            }
+
+            _subscriptions.Wake(FetchSignal.LogEnd);
+            Assert.Equal(subscribed, watch.TakeChangedPartitions());
+        }
+    }
+
+    private async Task<Turn?> WaitAndReturnTurn()
+    {
+        var watch = new FetchWatch();
+        _subscriptions.Add(watch, new FetchEntry(), FetchSignal.HighWatermark);
+        using var waiter = watch.BeginWait(new ManualTime(), TimeSpan.FromMinutes(1), CancellationToken.None);
+        await waiter;
+        return Turn.Current;
+    }
+}
