@@ -1,4 +1,5 @@
 using Ottla.Races.Rewriting;
+using Ottla.Races.Sharing;
 
 namespace Ottla.Races;
 
@@ -8,6 +9,7 @@ internal sealed record RaceOptions(string Scenario, int FirstSeed, int LastSeed)
     public static string Usage =>
         $"""
             Usage: ottla-races SCENARIO FIRST_SEED LAST_SEED [--plant RACE] [--no-pauses]
+                   ottla-races {SharingCheck.Command}
             Scenarios: {string.Join(", ", SeedRunner.Scenarios.Keys)}
             Each race belongs to one scenario:
             {string.Join('\n', PlantedRace.All.Select(race => $"  {race.Key} ({race.Value.Scenario})"))}

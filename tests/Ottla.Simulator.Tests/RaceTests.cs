@@ -49,6 +49,13 @@ public sealed class RaceTests
         Assert.Equal(search, await Run("produce", seed, seed, "--plant", "FetchMissesAppend"));
     }
 
+    [Fact, Long]
+    public async Task Unrelated_clients_share_no_lock_and_no_counter()
+    {
+        var run = await Run("sharing");
+        Assert.True(run.ExitCode == 0, run.Output);
+    }
+
     [Theory, Trait("Category", "Plants")]
     [MemberData(nameof(Plants))]
     public async Task A_planted_race_is_found_and_needs_a_pause(string plant)

@@ -5,19 +5,19 @@ using Mono.Cecil.Cil;
 
 namespace Ottla.Races.Rewriting;
 
-/// <summary>
-/// Loads this program a second time, with switch points in the broker's assemblies. No file is changed.
-/// </summary>
-internal sealed class RewrittenProgram(PlantedRace? plant) : AssemblyLoadContext
+/// <summary>Changes one of the broker's modules. The added code can call this program, which is the other module.</summary>
+internal delegate void ModuleRewriter(ModuleDefinition module, ModuleDefinition self);
+
+/// <summary>Loads this program a second time, with some assemblies rewritten. No file is changed.</summary>
+internal sealed class RewrittenProgram(string[] rewrittenNames, ModuleRewriter rewrite) : AssemblyLoadContext
 {
-    private static readonly string[] _rewritten = ["Ottla.Runtime", "Ottla.Log", "Ottla.Broker"];
     private static readonly Assembly _self = typeof(RewrittenProgram).Assembly;
 
     public static bool IsCurrent => GetLoadContext(_self) != Default;
 
-    public static int Run(string[] args, PlantedRace? plant)
+    public int Run(string[] args)
     {
-        var program = new RewrittenProgram(plant).LoadFromAssemblyPath(_self.Location);
+        var program = LoadFromAssemblyPath(_self.Location);
         return (int)program.EntryPoint!.Invoke(null, [args])!;
     }
 
@@ -28,7 +28,7 @@ internal sealed class RewrittenProgram(PlantedRace? plant) : AssemblyLoadContext
             return null;
 
         var path = Path.Combine(AppContext.BaseDirectory, $"{name}.dll");
-        return _rewritten.Contains(name) ? LoadRewritten(path) : LoadFromAssemblyPath(path);
+        return rewrittenNames.Contains(name) ? LoadRewritten(path) : LoadFromAssemblyPath(path);
     }
 
     private Assembly LoadRewritten(string path)
@@ -42,8 +42,7 @@ internal sealed class RewrittenProgram(PlantedRace? plant) : AssemblyLoadContext
         };
         using var module = ModuleDefinition.ReadModule(path, reading);
         using var self = ModuleDefinition.ReadModule(_self.Location);
-        plant?.PlantIn(module);
-        new SwitchPointInserter(module, self).Rewrite();
+        rewrite(module, self);
 
         using var image = new MemoryStream();
         module.Write(image);

@@ -10,6 +10,8 @@ namespace Ottla.Races.Rewriting;
 /// </summary>
 internal sealed class SwitchPointInserter(ModuleDefinition module, ModuleDefinition self)
 {
+    public static readonly string[] Assemblies = ["Ottla.Runtime", "Ottla.Log", "Ottla.Broker"];
+
     /// <summary>Every call of these types synchronizes with other threads, or hands work to them.</summary>
     private static readonly HashSet<string> _synchronizingTypes =
     [
