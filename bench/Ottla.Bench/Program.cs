@@ -4,6 +4,7 @@ using Ottla.Bench;
 using Ottla.Bench.Brokers;
 using Ottla.Bench.Comparing;
 using Ottla.Bench.Consoles;
+using Ottla.Bench.Cores;
 using Ottla.Bench.Sizes;
 
 // dotnet run -c Release --project bench/Ottla.Bench -- --filter '*Crc32C*' --job short --inProcess
@@ -14,6 +15,8 @@ else if (args is ["compare", .. var compared])
     Environment.ExitCode = await Comparison.Run(compared);
 else if (args is ["large-node" or "many-brokers", ..])
     Environment.ExitCode = await SizeWorkloads.Run(args);
+else if (args is ["cores" or "pauses", ..])
+    Environment.ExitCode = await CoreBenchmarks.Run(args);
 else if (args is [WriteProbe.Command, var probed, var writes])
     await WriteProbe.Run(probed, Number(writes));
 else if (args is ["client", var server, var records])

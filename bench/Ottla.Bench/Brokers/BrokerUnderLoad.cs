@@ -197,7 +197,8 @@ internal static class Requests
         this Connection connection,
         string topic,
         ReadOnlyMemory<byte> batch,
-        string? transactionalId = null
+        string? transactionalId = null,
+        int partition = 0
     ) =>
         Retry(
             () =>
@@ -210,7 +211,11 @@ internal static class Requests
                         TimeoutMs = 60_000,
                         TopicData =
                         [
-                            new() { Name = topic, PartitionData = [new() { Index = 0, Records = new Records(batch) }] },
+                            new()
+                            {
+                                Name = topic,
+                                PartitionData = [new() { Index = partition, Records = new Records(batch) }],
+                            },
                         ],
                     }
                 ),

@@ -13,7 +13,15 @@ namespace Ottla.Bench.Comparing;
 /// <param name="CompilerCpu">
 /// The time of the JIT compilers. The other two values exclude it, because a long-running JVM hardly compiles.
 /// </param>
-internal readonly record struct Cost(double BrokerCpu, double MachineCpu, double CompilerCpu);
+internal readonly record struct Cost(double BrokerCpu, double MachineCpu, double CompilerCpu)
+{
+    public static Cost operator -(Cost later, Cost earlier) =>
+        new(
+            later.BrokerCpu - earlier.BrokerCpu,
+            later.MachineCpu - earlier.MachineCpu,
+            later.CompilerCpu - earlier.CompilerCpu
+        );
+}
 
 /// <summary>Nodes of Ottla or of Apache Kafka with default configs, in a temporary directory. It needs Linux.</summary>
 internal sealed class MeasuredCluster : IAsyncDisposable
@@ -55,6 +63,14 @@ internal sealed class MeasuredCluster : IAsyncDisposable
 
     /// <summary>The brokers are spread over this many racks. With 0, they have no rack.</summary>
     public int Racks { get; init; }
+
+    /// <summary>Environment variables for all nodes.</summary>
+    public (string Name, string Value)[] Variables { get; init; } = [];
+
+    /// <summary>Whether Ottla's nodes have an HTTP listener, for <see cref="MetricsPages"/>.</summary>
+    public bool ServesMetrics { get; init; }
+
+    public List<Uri> MetricsPages { get; } = [];
 
     public int Count => _nodes.Count;
 
@@ -106,6 +122,13 @@ internal sealed class MeasuredCluster : IAsyncDisposable
                 configs["advertised.listeners"] = $"PLAINTEXT://{_delays[^1].Address}";
             }
 
+            if (ServesMetrics)
+            {
+                var httpAddress = $"127.0.0.1:{ReservedPort.Next()}";
+                configs["ottla.http.listener"] = httpAddress;
+                MetricsPages.Add(new Uri($"http://{httpAddress}/metrics"));
+            }
+
             foreach (var (name, value) in overrides)
                 configs[name] = value;
             (isBroker ? _nodes : _controllers).Add(new(Path.Combine(_directory.FullName, $"{id}"), configs));
@@ -128,7 +151,9 @@ internal sealed class MeasuredCluster : IAsyncDisposable
             );
 
         Task StartNode(NodeProcess node) =>
-            ottla is null ? node.StartKafkaWith([], JitCompilers.PermanentThreads) : node.StartOttla([ottla]);
+            ottla is null
+                ? node.StartKafkaWith([], [JitCompilers.PermanentThreads, .. Variables])
+                : node.StartOttla([ottla], Variables);
     }
 
     public ValueTask Kill(int id) => _nodes[id - 1].Kill();
@@ -140,12 +165,7 @@ internal sealed class MeasuredCluster : IAsyncDisposable
         var before = Used();
         work();
         await ChildProcess.Run("sync");
-        var after = Used();
-        return new(
-            after.BrokerCpu - before.BrokerCpu,
-            after.MachineCpu - before.MachineCpu,
-            after.CompilerCpu - before.CompilerCpu
-        );
+        return Used() - before;
     }
 
     /// <summary>Removes a topic's records from the page cache, so that the next consumer reads from the disk.</summary>
