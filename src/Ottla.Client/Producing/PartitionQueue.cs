@@ -38,6 +38,8 @@ internal sealed class PartitionQueue(TopicPartition partition)
 
     public ProducerBatch? OldestBatch => _batches.First?.Value;
 
+    public ProducerBatch? NewestBatch => _batches.Last?.Value;
+
     public bool IsEmpty => _batches.Count == 0;
 
     /// <summary>The number of batches that are queued or in flight.</summary>

@@ -17,18 +17,6 @@ internal sealed class PendingSendQueue
     /// </summary>
     private int _topicCount;
 
-    /// <summary>Completes when all sends that are pending now have been appended to a batch or have failed.</summary>
-    public Task AllAppended
-    {
-        get
-        {
-            if (Volatile.Read(ref _topicCount) == 0)
-                return Task.CompletedTask;
-            lock (_lock)
-                return Task.WhenAll(_lastSendByTopic.Values);
-        }
-    }
-
     /// <summary>Returns the task that the topic's next send must wait for, or null.</summary>
     public Task? LastPendingSend(string topic)
     {

@@ -48,6 +48,7 @@ public sealed class Producer : IAsyncDisposable
             _cluster.Metadata.Brokers.GetValueOrDefault(brokerId)?.Rack
         );
         _transactions = options.TransactionalId is { } id ? new ProducerTransactions(_cluster, options, id) : null;
+        Admission = new SendAdmission(_accumulator, _transactions);
         _metrics = new ProducerMetrics(platform.Time);
         _sender = new Sender(_cluster, options, _accumulator, _metrics, _transactions);
         _senderTask = _sender.Run(_closed.Token);
@@ -68,6 +69,9 @@ public sealed class Producer : IAsyncDisposable
             return list.All;
         }
     }
+
+    /// <summary>Lets a caller that has steps of its own before a record is queued make them part of the send.</summary>
+    internal SendAdmission Admission { get; }
 
     /// <summary>Sends a record and waits until it is written.</summary>
     /// <exception cref="BrokerException">
@@ -108,19 +112,48 @@ public sealed class Producer : IAsyncDisposable
         CancellationToken cancellation = default
     )
     {
+        try
+        {
+            record.Validate();
+        }
+        catch (Exception invalid)
+        {
+            Admission.OnInvalidSend(invalid);
+            throw;
+        }
+
+        if (!cancellation.IsCancellationRequested && TryEnqueue(record, observer))
+            return ValueTask.CompletedTask;
+        return AdmitAndEnqueue(record, observer, cancellation);
+    }
+
+    /// <summary>Queues the record of a send that <see cref="Admission"/> runs.</summary>
+    internal ValueTask EnqueueAdmitted(
+        ProducerRecord record,
+        IDeliveryObserver observer,
+        FlushGeneration generation,
+        CancellationToken cancellation
+    )
+    {
         record.Validate();
         var previousSend = _blockedSends.LastPendingSend(record.Topic);
-        var appending = Append(record, observer, previousSend, cancellation);
+        var appending = Append(record, observer, generation, previousSend, cancellation);
         return appending.IsCompleted ? appending : _blockedSends.Track(record.Topic, appending);
     }
 
+    /// <summary>A method of its own, so that the fast path does not allocate the closure.</summary>
+    private ValueTask AdmitAndEnqueue(
+        ProducerRecord record,
+        IDeliveryObserver observer,
+        CancellationToken cancellation
+    ) => Admission.Run(generation => EnqueueAdmitted(record, observer, generation, cancellation));
+
     /// <summary>
-    /// The synchronous fast path. Returns false if the send is transactional, would have to wait or would fail; the
-    /// caller then uses <c>Enqueue</c>.
+    /// The synchronous fast path. Returns false if the send is transactional, would have to wait or would fail.
     /// </summary>
-    internal bool TryEnqueue(ProducerRecord record, IDeliveryObserver observer)
+    private bool TryEnqueue(ProducerRecord record, IDeliveryObserver observer)
     {
-        if (_transactions is not null || _sender.FatalError is not null)
+        if (_transactions is not null || _sender.FatalError is not null || Admission.IsClosing)
             return false;
         var mustWaitForEarlierSend = _blockedSends.LastPendingSend(record.Topic) is not null;
         if (mustWaitForEarlierSend)
@@ -142,6 +175,7 @@ public sealed class Producer : IAsyncDisposable
     private async ValueTask Append(
         ProducerRecord record,
         IDeliveryObserver observer,
+        FlushGeneration generation,
         Task? previousSend,
         CancellationToken cancellation
     )
@@ -150,7 +184,6 @@ public sealed class Producer : IAsyncDisposable
         cancellation.ThrowIfCancellationRequested();
         if (_sender.FatalError is { } fatalError)
             throw fatalError;
-        _transactions?.ThrowIfNotOpen();
         var size = record.SizeBytes;
         if (size > _options.MaxRequestSizeBytes)
             throw new BrokerException(
@@ -170,7 +203,7 @@ public sealed class Producer : IAsyncDisposable
                 ErrorCode.UnknownTopicOrPartition,
                 $"Topic {record.Topic} has no partition {partition}; it has {topic.Partitions.Count}"
             );
-        await _accumulator.Add(record, observer, topic, size, deadline, cancellation).ConfigureAwait(false);
+        await _accumulator.Add(record, observer, topic, size, generation, deadline, cancellation).ConfigureAwait(false);
         // The sender may have stopped during the waits above, and would then never complete this record.
         _sender.FailQueuedBatchesIfStopped();
     }
@@ -181,11 +214,13 @@ public sealed class Producer : IAsyncDisposable
     /// </summary>
     internal void FailFastOnUnwritablePartitions() => _sender.RetriesUnwritablePartitions = false;
 
-    /// <summary>Sends all queued records without lingering, and waits until each is written or has failed.</summary>
+    /// <summary>
+    /// Sends the records of all earlier calls without lingering, and waits until each is written or has failed.
+    /// </summary>
+    /// <remarks>That includes sends that still wait for metadata or buffer space, but no later ones.</remarks>
     public async Task Flush(CancellationToken cancellation = default)
     {
         cancellation.ThrowIfCancellationRequested();
-        await _blockedSends.AllAppended.WaitAsync(cancellation).ConfigureAwait(false);
         await _accumulator.Flush().WaitAsync(cancellation).ConfigureAwait(false);
     }
 
@@ -210,10 +245,15 @@ public sealed class Producer : IAsyncDisposable
         IReadOnlyDictionary<TopicPartition, Offset> offsets,
         GroupMetadata group,
         CancellationToken cancellation = default
-    ) => RequiredTransactions.SendOffsets(offsets, group, cancellation);
+    )
+    {
+        var transactions = RequiredTransactions;
+        return Admission.Run(_ => new ValueTask(transactions.SendOffsets(offsets, group, cancellation))).AsTask();
+    }
 
     /// <summary>Waits for all records of the open transaction, and makes them visible together.</summary>
     /// <remarks>
+    /// Further sends are refused. If any send of the transaction has failed or was refused, the commit fails.
     /// After a cancellation or a timeout, the commit may have succeeded. Call this method again instead of aborting.
     /// </remarks>
     /// <exception cref="BrokerException">
@@ -221,8 +261,19 @@ public sealed class Producer : IAsyncDisposable
     /// </exception>
     public async Task CommitTransaction(CancellationToken cancellation = default)
     {
-        await Flush(cancellation).ConfigureAwait(false);
-        await RequiredTransactions.End(commit: true, cancellation).ConfigureAwait(false);
+        var transactions = RequiredTransactions;
+        var isFirstAttempt = transactions.StopSends();
+        try
+        {
+            await Flush(cancellation).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (isFirstAttempt)
+        {
+            transactions.ResumeSends();
+            throw;
+        }
+
+        await transactions.End(commit: true, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Aborts the open transaction, and discards the records that have not been sent.</summary>
@@ -232,6 +283,7 @@ public sealed class Producer : IAsyncDisposable
         // Throws for a non-transactional producer before any record is discarded.
         var transactions = RequiredTransactions;
         cancellation.ThrowIfCancellationRequested();
+        transactions.StopSends();
         _sender.FailQueuedBatches(
             new BrokerException(
                 ErrorCode.TransactionAbortable,
@@ -242,7 +294,7 @@ public sealed class Producer : IAsyncDisposable
         await transactions.End(commit: false, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Flushes the queued records, and closes the connections.</summary>
+    /// <summary>Refuses further sends, flushes the earlier ones, and closes the connections.</summary>
     public ValueTask DisposeAsync() => Close(CancellationToken.None);
 
     /// <summary>
@@ -251,7 +303,7 @@ public sealed class Producer : IAsyncDisposable
     /// </summary>
     internal async ValueTask Close(CancellationToken flushCancellation)
     {
-        if (_closed.IsCancellationRequested)
+        if (!Admission.BeginClose())
             return;
         await Flush(flushCancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _telemetryReporter.DisposeAsync().ConfigureAwait(false);
@@ -273,7 +325,7 @@ public sealed class Producer : IAsyncDisposable
         }
 
         // Wait until the batches that were still in flight have completed or failed.
-        await _accumulator.Flush().ConfigureAwait(false);
+        await _accumulator.WhenEmpty().ConfigureAwait(false);
     }
 
     /// <exception cref="BrokerException">

@@ -58,6 +58,9 @@ internal sealed class ProducerBatch(TopicPartition partition, long createdAt)
     /// <summary>The sequence number of the first record, or -1 if none is assigned.</summary>
     public int BaseSequence { get; set; } = -1;
 
+    /// <summary>The oldest generation among its records. The accumulator sets it with the first record.</summary>
+    public FlushGeneration? Generation { get; set; }
+
     public void Add(PendingRecord record)
     {
         Records.Add(record);
@@ -83,6 +86,7 @@ internal sealed class ProducerBatch(TopicPartition partition, long createdAt)
             IsClosed = true,
             IsKnownUnwritten = true,
             Identity = Identity,
+            Generation = Generation,
         };
         if (!Identity.IsNone)
             part.BaseSequence = BatchHeader.AddToSequence(BaseSequence, start);

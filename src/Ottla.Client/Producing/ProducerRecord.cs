@@ -37,6 +37,9 @@ public sealed record ProducerRecord(string Topic)
     /// <summary>The timestamp in milliseconds since 1970. Null uses the current time.</summary>
     public long? TimestampMs { get; init; }
 
+    /// <summary>The number of the typed producer's first flush that reports a failure of this record.</summary>
+    internal long FlushNumber { get; init; }
+
     /// <summary>
     /// An upper bound of the record's uncompressed size in a batch. Lengths and deltas count with their longest
     /// encoding.

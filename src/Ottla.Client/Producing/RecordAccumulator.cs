@@ -11,8 +11,8 @@ namespace Ottla.Client.Producing;
 /// Buffers records in per-partition batches until the sender loop drains them, like Kafka's RecordAccumulator.
 /// </summary>
 /// <remarks>
-/// One lock guards the queues, the available buffer space and its waiters. Deliveries are completed outside the lock,
-/// and their continuations run asynchronously.
+/// One lock guards the queues, the flushes, the available buffer space and its waiters. Deliveries are completed
+/// outside the lock, and their continuations run asynchronously.
 /// </remarks>
 internal sealed class RecordAccumulator
 {
@@ -38,6 +38,7 @@ internal sealed class RecordAccumulator
     private readonly Dictionary<string, PartitionQueue?[]> _queuesByTopic = [];
 
     private readonly Queue<(int Bytes, TaskCompletionSource Reservation)> _bufferWaiters = new();
+    private readonly FlushTracker _flushes = new();
     private readonly long _lingerTicks;
     private readonly long _deliveryTimeoutTicks;
 
@@ -45,8 +46,8 @@ internal sealed class RecordAccumulator
     private readonly long _availabilityTimeoutTicks;
     private TaskCompletionSource _senderWakeUp = NewSignal();
 
-    /// <summary>Non-null while a flush is in progress. Concurrent flushes share it.</summary>
-    private TaskCompletionSource? _pendingFlush;
+    /// <summary>Non-null while a caller waits for <see cref="WhenEmpty"/>.</summary>
+    private TaskCompletionSource? _emptied;
     private int _availableBytes;
     private int _incompleteRecords;
 
@@ -80,12 +81,29 @@ internal sealed class RecordAccumulator
         }
     }
 
+    /// <summary>Makes later flushes wait for a send that is not queued yet, until <see cref="EndSend"/>.</summary>
+    public FlushGeneration BeginSend()
+    {
+        lock (_lock)
+        {
+            _flushes.Current.PendingCount++;
+            return _flushes.Current;
+        }
+    }
+
+    public void EndSend(FlushGeneration generation)
+    {
+        lock (_lock)
+            _flushes.Release(generation);
+    }
+
     /// <summary>Appends a record to a batch, and waits for buffer space if necessary.</summary>
     public async ValueTask Add(
         ProducerRecord record,
         IDeliveryObserver observer,
         TopicMetadata topic,
         int size,
+        FlushGeneration generation,
         Deadline deadline,
         CancellationToken cancellation
     )
@@ -115,7 +133,7 @@ internal sealed class RecordAccumulator
             }
         }
 
-        AppendToBatch(record, observer, topic, size);
+        AppendToBatch(record, observer, topic, size, generation);
     }
 
     /// <summary>Appends a record to a batch if buffer space is available now.</summary>
@@ -127,7 +145,7 @@ internal sealed class RecordAccumulator
                 return false;
         }
 
-        AppendToBatch(record, observer, topic, size);
+        AppendToBatch(record, observer, topic, size, generation: null);
         return true;
     }
 
@@ -183,7 +201,7 @@ internal sealed class RecordAccumulator
                     // The next batch of this partition may have expired too, or be ready.
                     nextCheckAt = now;
                 }
-                else if (!queue.IsReady(now, _lingerTicks, isFlushing: _pendingFlush is not null))
+                else if (!queue.IsReady(now, _lingerTicks, isFlushing: MustSendNow(oldest)))
                 {
                     // A retried batch does not linger.
                     var lingerEndsAt = oldest.Attempts > 0 ? 0 : oldest.CreatedAt + _lingerTicks;
@@ -247,6 +265,9 @@ internal sealed class RecordAccumulator
         {
             var queue = _queues[batch.Partition];
             queue.Requeue(batch, split);
+            // A flush must wait for both halves.
+            if (split)
+                batch.Generation!.PendingCount++;
             var backoffTicks = (long)(backoff.TotalSeconds * _platform.Time.TimestampFrequency);
             queue.BackoffEndsAt = Math.Max(queue.BackoffEndsAt, _platform.Time.GetTimestamp() + backoffTicks);
             _senderWakeUp.TrySetResult();
@@ -263,29 +284,45 @@ internal sealed class RecordAccumulator
             _queues[batch.Partition].CompleteAttempt(batch, isWritten);
             ReleaseBufferSpace(batch.SizeBytes + (batch.Records.Count * RecordOverheadBytes));
             _incompleteRecords -= batch.Records.Count;
+            _flushes.Release(batch.Generation!);
             if (_incompleteRecords == 0)
             {
-                _pendingFlush?.TrySetResult();
-                _pendingFlush = null;
+                _emptied?.TrySetResult();
+                _emptied = null;
             }
             _senderWakeUp.TrySetResult();
         }
     }
 
     /// <summary>
-    /// Makes all batches ready without lingering. The task completes when no record is queued or in flight.
+    /// Stops the records of all earlier sends from lingering. The task completes when each of them is written, has
+    /// failed or was refused.
     /// </summary>
     public Task Flush()
     {
         lock (_lock)
         {
-            if (_incompleteRecords == 0)
-                return Task.CompletedTask;
-            _pendingFlush ??= NewSignal();
-            _senderWakeUp.TrySetResult();
-            return _pendingFlush.Task;
+            var flush = _flushes.Flush();
+            if (!flush.IsCompleted)
+                _senderWakeUp.TrySetResult();
+            return flush;
         }
     }
+
+    /// <summary>Completes when no record is queued or in flight.</summary>
+    public Task WhenEmpty()
+    {
+        lock (_lock)
+        {
+            if (_incompleteRecords == 0)
+                return Task.CompletedTask;
+            _emptied ??= NewSignal();
+            return _emptied.Task;
+        }
+    }
+
+    /// <summary>Whether a batch may not linger, because a flush waits for it or a send waits for its memory.</summary>
+    private bool MustSendNow(ProducerBatch batch) => batch.Generation!.IsFlushing || _bufferWaiters.Count > 0;
 
     /// <summary>
     /// Returns each partition's backlog, so that the partitioner can avoid slow brokers (KIP-794). A partition is stuck
@@ -326,7 +363,14 @@ internal sealed class RecordAccumulator
 
     private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private void AppendToBatch(ProducerRecord record, IDeliveryObserver observer, TopicMetadata topic, int size)
+    /// <param name="generation">The generation in which the send began, or null if it has not waited.</param>
+    private void AppendToBatch(
+        ProducerRecord record,
+        IDeliveryObserver observer,
+        TopicMetadata topic,
+        int size,
+        FlushGeneration? generation
+    )
     {
         var timestamp = record.TimestampMs ?? _platform.Time.GetUtcNow().ToUnixTimeMilliseconds();
         var partition = _partitioner.ChoosePartition(record, topic);
@@ -340,10 +384,11 @@ internal sealed class RecordAccumulator
                 _platform.Time.GetTimestamp()
             );
             _incompleteRecords++;
+            _flushes.AddRecord(queue.NewestBatch!, generation ?? _flushes.Current);
 
-            // A first record starts the linger time, and a full batch is ready. Other records change nothing for the
-            // sender.
-            if (wasEmpty || filledBatch)
+            // A first record starts the linger time, and a batch that is full or flushed is ready. Other records change
+            // nothing for the sender.
+            if (wasEmpty || filledBatch || generation is { IsFlushing: true })
                 _senderWakeUp.TrySetResult();
         }
     }
@@ -390,6 +435,7 @@ internal sealed class RecordAccumulator
             // The number of callers bounds this queue: each waits with one record.
             var reservation = NewSignal();
             _bufferWaiters.Enqueue((size, reservation));
+            _senderWakeUp.TrySetResult();
             return reservation.Task;
         }
     }

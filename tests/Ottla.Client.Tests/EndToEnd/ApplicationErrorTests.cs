@@ -19,10 +19,10 @@ public sealed class ApplicationErrorTests(SharedNode node) : IClassFixture<Share
         // A producer without a transactional ID cannot abort.
         await using var producer = new Producer(node.Options(), new ProducerOptions(), node.Platform);
         var failures = new DeliveryFailures(NullLogger.Instance);
-        var transaction = new KafkaTransaction(producer, new PendingSendQueue(), failures, context: null!, () => false);
+        var transaction = new KafkaTransaction(producer, failures, context: null!, () => false);
         await Assert.ThrowsAsync<InvalidOperationException>(() => transaction.AbortAsync());
 
-        failures.Add("t", new BrokerException(ErrorCode.RequestTimedOut, "The record has expired."));
+        failures.Add("t", flushNumber: 0, new BrokerException(ErrorCode.RequestTimedOut, "The record has expired."));
         Assert.NotNull(failures.Take());
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text.Json.Serialization;
 using System.Text.RegularExpressions;
+using Ottla.Client.Producing.Transactions;
 
 namespace Ottla.Client.Tests.Typed;
 
@@ -342,6 +343,45 @@ public abstract class ClientContract(ITestCluster cluster) : IAsyncDisposable
             async () => (await consumer.GetCommittedOffsetsAsync()).Values.ToArray(),
             offsets => offsets is [1]
         );
+    }
+
+    [Theory]
+    [InlineData("is too large")]
+    [InlineData("names a missing partition")]
+    [InlineData("has no topic")]
+    [InlineData("is cancelled")]
+    [InlineData("fails in the partitioner")]
+    public async Task A_transaction_cannot_commit_without_an_unawaited_send_that(string fault)
+    {
+        var topic = await Topic(1);
+        await using var producer = Kafka.CreateProducer<string, string>(options =>
+        {
+            options.TransactionalId = Group;
+            if (fault == "fails in the partitioner")
+                options.Partitioner = (message, _) => message.Value == "credit" ? throw new FormatException() : 0;
+        });
+        KafkaMessage<string, string> refused = fault switch
+        {
+            "is too large" => new(topic, "k", new string('x', 2 << 20)),
+            "names a missing partition" => new(topic, "k", "credit") { Partition = 9 },
+            "has no topic" => new("", "k", "credit"),
+            _ => new(topic, "k", "credit"),
+        };
+        await using (var transaction = await producer.BeginTransactionAsync(Token))
+        {
+            await producer.SendAsync(topic, "debit", Token);
+            var send = producer.SendAsync(refused, new CancellationToken(canceled: fault == "is cancelled"));
+            var failure = await Assert.ThrowsAsync<BrokerException>(() => transaction.CommitAsync(Token));
+            Assert.Equal(TransactionFault.Abortable, failure.InTransaction);
+            Assert.NotNull(await Record.ExceptionAsync(() => send));
+        }
+
+        await using var next = await producer.BeginTransactionAsync(Token);
+        await producer.EnqueueAsync(topic, "k", "next", Token);
+        await next.CommitAsync(Token);
+        await using var reader = Kafka.CreateConsumer<string, string>(groupId: null);
+        reader.Assign(new KafkaPartition(topic, 0));
+        Assert.Equal("next", (await reader.ConsumeAsync(Token).FirstAsync()).Value);
     }
 
     [Fact]

@@ -37,6 +37,9 @@ internal sealed class ProducerTransactions(Cluster cluster, ProducerOptions opti
     private ProducerIdAndEpoch _identity = ProducerIdAndEpoch.None;
     private BrokerException? _failure;
     private bool _isOpen;
+
+    /// <summary>Whether a commit or abort has begun, so that no further send may join the transaction.</summary>
+    private bool _isEnding;
     private bool _hasOffsets;
     private bool _isTransactionV2;
 
@@ -109,10 +112,11 @@ internal sealed class ProducerTransactions(Cluster cluster, ProducerOptions opti
             if (_failure is { } failure)
                 throw failure;
             _isOpen = true;
+            _isEnding = false;
         }
     }
 
-    /// <exception cref="InvalidOperationException">No transaction is open.</exception>
+    /// <exception cref="InvalidOperationException">No transaction is open, or it is already ending.</exception>
     /// <exception cref="BrokerException">The open transaction has failed.</exception>
     public void ThrowIfNotOpen()
     {
@@ -124,6 +128,42 @@ internal sealed class ProducerTransactions(Cluster cluster, ProducerOptions opti
                 );
             if (_failure is { } failed)
                 throw FailedTransactionError(failed);
+            if (_isEnding)
+                throw new InvalidOperationException("The transaction is already being committed or aborted.");
+        }
+    }
+
+    /// <summary>Refuses further sends. Returns false if an earlier commit or abort has done that.</summary>
+    public bool StopSends()
+    {
+        lock (_lock)
+        {
+            var wasEnding = _isEnding;
+            _isEnding = true;
+            return !wasEnding;
+        }
+    }
+
+    /// <summary>Accepts sends again, after a commit was cancelled before its request was sent.</summary>
+    public void ResumeSends()
+    {
+        lock (_lock)
+            _isEnding = false;
+    }
+
+    /// <summary>Fails the transaction because one of its sends has thrown.</summary>
+    public void MarkIncomplete(Exception refusal) =>
+        MarkFailed(
+            refusal as BrokerException
+                ?? new BrokerException(ErrorCode.TransactionAbortable, $"A send has failed: {refusal.Message}", refusal)
+        );
+
+    public void MarkIncompleteIfAcceptingSends(Exception refusal)
+    {
+        lock (_lock)
+        {
+            if (_isOpen && !_isEnding)
+                MarkIncomplete(refusal);
         }
     }
 
@@ -220,55 +260,46 @@ internal sealed class ProducerTransactions(Cluster cluster, ProducerOptions opti
         }
     }
 
-    /// <summary>Commits a group's offsets as part of the transaction.</summary>
-    /// <exception cref="BrokerException">The offsets were rejected, and the transaction must be aborted.</exception>
+    /// <summary>Commits a group's offsets as part of the transaction. <see cref="SendAdmission"/> runs it.</summary>
+    /// <exception cref="BrokerException">The offsets were rejected.</exception>
     public async Task SendOffsets(
         IReadOnlyDictionary<TopicPartition, Offset> offsets,
         GroupMetadata group,
         CancellationToken cancellation
     )
     {
-        ThrowIfNotOpen();
         if (offsets.Count == 0)
             return;
-        try
+        if (!IsTransactionV2)
         {
-            if (!IsTransactionV2)
+            var request = new AddOffsetsToTxnRequest
             {
-                var request = new AddOffsetsToTxnRequest
-                {
-                    TransactionalId = transactionalId,
-                    ProducerId = Identity.Id.Value,
-                    ProducerEpoch = Identity.Epoch,
-                    GroupId = group.GroupId,
-                };
-                await SendToCoordinator(
-                        "addOffsetsToTransaction",
-                        Apis.AddOffsetsToTxn,
-                        request,
-                        reply => reply.ErrorCode,
-                        cancellation
-                    )
-                    .ConfigureAwait(false);
-            }
-
-            lock (_lock)
-                _hasOffsets = true;
-            var committer = new TransactionOffsets(cluster, this, group);
-            await cluster
-                .Retry(
-                    "commitOffsetsInTransaction",
-                    options.MaxBlockMs,
-                    token => committer.Commit(offsets, token),
+                TransactionalId = transactionalId,
+                ProducerId = Identity.Id.Value,
+                ProducerEpoch = Identity.Epoch,
+                GroupId = group.GroupId,
+            };
+            await SendToCoordinator(
+                    "addOffsetsToTransaction",
+                    Apis.AddOffsetsToTxn,
+                    request,
+                    reply => reply.ErrorCode,
                     cancellation
                 )
                 .ConfigureAwait(false);
         }
-        catch (BrokerException error)
-        {
-            MarkFailed(error);
-            throw;
-        }
+
+        lock (_lock)
+            _hasOffsets = true;
+        var committer = new TransactionOffsets(cluster, this, group);
+        await cluster
+            .Retry(
+                "commitOffsetsInTransaction",
+                options.MaxBlockMs,
+                token => committer.Commit(offsets, token),
+                cancellation
+            )
+            .ConfigureAwait(false);
     }
 
     /// <summary>Commits or aborts the open transaction. None of its records may be queued or in flight.</summary>

@@ -46,8 +46,11 @@ public interface IKafkaProducer<TKey, TValue> : IAsyncDisposable
     ValueTask EnqueueAsync(string topic, TKey? key, TValue? value, CancellationToken cancellationToken = default) =>
         EnqueueAsync(new KafkaMessage<TKey, TValue>(topic, key, value), cancellationToken);
 
-    /// <summary>Sends all queued records without lingering, and waits for their acknowledgements.</summary>
-    /// <exception cref="BrokerException">Enqueued records have failed since the last flush.</exception>
+    /// <summary>Sends the records of all earlier calls without lingering, and waits for their results.</summary>
+    /// <remarks>It also waits for sends that are not queued yet, but not for sends that begin after it.</remarks>
+    /// <exception cref="BrokerException">
+    /// An earlier enqueued record of any caller has failed, and no flush had reported that before this one began.
+    /// </exception>
     Task FlushAsync(CancellationToken cancellationToken = default);
 
     /// <summary>

@@ -36,7 +36,9 @@ public interface IKafkaTransaction : IAsyncDisposable
     }
 
     /// <summary>Waits for all records of the transaction and makes them visible together.</summary>
-    /// <exception cref="BrokerException">A record or the commit has failed.</exception>
+    /// <exception cref="BrokerException">
+    /// The commit has failed, or any send of the transaction has, even one that threw before its record was queued.
+    /// </exception>
     /// <exception cref="OperationCanceledException">
     /// The wait was cancelled. A commit that was already sent continues: call this method again for its outcome.
     /// </exception>

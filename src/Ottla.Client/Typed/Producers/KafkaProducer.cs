@@ -95,10 +95,7 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
     public async Task FlushAsync(CancellationToken cancellationToken = default)
     {
         ObjectDisposedException.ThrowIf(IsClosed, this);
-        await _sendsInPreparation.AllAppended.WaitAsync(cancellationToken).ConfigureAwait(false);
-        await _producer.Flush(cancellationToken).ConfigureAwait(false);
-        if (_unawaitedFailures.Take() is { } failure)
-            throw failure;
+        await _unawaitedFailures.ReportAfter(() => _producer.Flush(cancellationToken)).ConfigureAwait(false);
     }
 
     public async Task<IKafkaTransaction> BeginTransactionAsync(CancellationToken cancellationToken = default)
@@ -112,9 +109,7 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
         if (_transaction is { HasStartedCommitOrAbort: true })
             await _transaction.AwaitCommitOrAbort(cancellationToken).ConfigureAwait(false);
         _producer.BeginTransaction();
-        _transaction = new KafkaTransaction(_producer, _sendsInPreparation, _unawaitedFailures, _context, () =>
-            IsClosed
-        );
+        _transaction = new KafkaTransaction(_producer, _unawaitedFailures, _context, () => IsClosed);
         return _transaction;
     }
 
@@ -129,9 +124,6 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
 
         // The producers and consumers that close during one shutdown share one timeout, which this wait uses up.
         using var shutdownTimer = _context.Shutdown.CountWaitTime(_closesAtShutdown);
-        await _sendsInPreparation
-            .AllAppended.WaitAsync(timeoutSource.Token)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _producer.Close(timeoutSource.Token).ConfigureAwait(false);
         _context.Unregister(this);
         if (_unawaitedFailures.Take() is { } failure)
@@ -152,31 +144,43 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
         CancellationToken cancellationToken
     )
     {
-        ArgumentNullException.ThrowIfNull(message);
-        ArgumentException.ThrowIfNullOrEmpty(message.Topic);
-        ObjectDisposedException.ThrowIf(IsClosed, this);
-        // An ended transaction stays in this field until the next one begins.
-        if (_transaction is { HasStartedCommitOrAbort: true })
-            throw new InvalidOperationException(
-                "A transactional producer can only send inside a transaction: call BeginTransactionAsync."
-            );
-        var previousSend = _sendsInPreparation.LastPendingSend(message.Topic);
-        // A current span needs the slow path even without listeners, because its trace context goes into the headers.
-        var canSkipPreparation =
-            previousSend is null && !_needsPreparation && !KafkaTelemetry.HasSendListeners && Activity.Current is null;
-        if (canSkipPreparation)
-            return SerializeAndEnqueue(
-                message,
-                message.Partition,
-                message.Headers,
-                result,
-                telemetry: null,
-                cancellationToken
-            );
+        try
+        {
+            ArgumentNullException.ThrowIfNull(message);
+            ArgumentException.ThrowIfNullOrEmpty(message.Topic);
+            ObjectDisposedException.ThrowIf(IsClosed, this);
+            // An ended transaction stays in this field until the next one begins.
+            if (_transaction is { HasStartedCommitOrAbort: true })
+                throw new InvalidOperationException(
+                    "A transactional producer can only send inside a transaction: call BeginTransactionAsync."
+                );
+            var send = new SendCall(message, result, _unawaitedFailures.NextFlushNumber);
+            var previousSend = _sendsInPreparation.LastPendingSend(message.Topic);
+            // A current span needs the slow path even without listeners, because its context goes into the headers.
+            var canSkipPreparation =
+                previousSend is null
+                && !_needsPreparation
+                && !KafkaTelemetry.HasSendListeners
+                && Activity.Current is null;
+            return canSkipPreparation
+                ? SerializeAndEnqueue(send, message.Partition, message.Headers, cancellationToken)
+                : AdmitAndPrepare(send, previousSend, cancellationToken);
+        }
+        catch (Exception invalid)
+        {
+            _producer.Admission.OnInvalidSend(invalid);
+            throw;
+        }
+    }
 
+    /// <summary>Starts the slow path, for which a flush, commit or close then waits.</summary>
+    private ValueTask AdmitAndPrepare(SendCall send, Task? previousSend, CancellationToken cancellationToken)
+    {
+        var enqueuing = _producer.Admission.Run(generation =>
+            PrepareAndEnqueue(send with { Generation = generation }, previousSend, cancellationToken)
+        );
         // If the send has to wait, register it, so that the topic's next send waits behind it.
-        var enqueuing = PrepareAndEnqueue(message, result, previousSend, cancellationToken);
-        return enqueuing.IsCompleted ? enqueuing : _sendsInPreparation.Track(message.Topic, enqueuing);
+        return enqueuing.IsCompleted ? enqueuing : _sendsInPreparation.Track(send.Message.Topic, enqueuing);
     }
 
     /// <summary>
@@ -184,13 +188,9 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
     /// enqueues the record.
     /// </summary>
     /// <param name="previousSend">The previous record of the topic, if it is still being prepared.</param>
-    private async ValueTask PrepareAndEnqueue(
-        KafkaMessage<TKey, TValue> message,
-        TaskCompletionSource<KafkaDelivery>? result,
-        Task? previousSend,
-        CancellationToken cancellationToken
-    )
+    private async ValueTask PrepareAndEnqueue(SendCall send, Task? previousSend, CancellationToken cancellationToken)
     {
+        var message = send.Message;
         var topic = message.Topic;
         // Copy the headers, because tracing and serializers may add to them.
         var headers = new KafkaHeaders(message.Headers?.ToProtocol() ?? []);
@@ -217,7 +217,7 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
                 var partitionCount = await _producer.PartitionCount(topic, cancellationToken).ConfigureAwait(false);
                 partition = _partitioner(message, partitionCount);
             }
-            await SerializeAndEnqueue(message, partition, headers, result, telemetry, cancellationToken)
+            await SerializeAndEnqueue(send with { Telemetry = telemetry }, partition, headers, cancellationToken)
                 .ConfigureAwait(false);
         }
         catch (Exception failed)
@@ -228,14 +228,13 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
     }
 
     private ValueTask SerializeAndEnqueue(
-        KafkaMessage<TKey, TValue> message,
+        SendCall send,
         int? partition,
         KafkaHeaders? headers,
-        TaskCompletionSource<KafkaDelivery>? result,
-        SendTelemetry? telemetry,
         CancellationToken cancellationToken
     )
     {
+        var message = send.Message;
         var (hasKey, hasValue) = (message.HasKey, !message.IsTombstone);
         var scratch = RentScratch();
         // The headers can be null only with built-in serializers, which ignore the context.
@@ -264,14 +263,15 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
             Value = hasValue ? keyAndValue[keyLength..] : default(ReadOnlyMemory<byte>?),
             Headers = headers?.ToProtocol() ?? [],
             TimestampMs = message.Timestamp?.ToUnixTimeMilliseconds(),
+            FlushNumber = send.FlushNumber,
         };
         // The observer releases the record's buffer space after delivery. Without a result or telemetry to report, the
         // buffer chunk itself is the observer, which saves an allocation.
         IDeliveryObserver observer =
-            result is null && telemetry is null ? chunk : new PendingSend(chunk, result, telemetry);
-        if (!cancellationToken.IsCancellationRequested && _producer.TryEnqueue(record, observer))
-            return ValueTask.CompletedTask;
-        var queuing = _producer.Enqueue(record, observer, cancellationToken);
+            send.Result is null && send.Telemetry is null ? chunk : new PendingSend(chunk, send.Result, send.Telemetry);
+        var queuing = send.Generation is { } generation
+            ? _producer.EnqueueAdmitted(record, observer, generation, cancellationToken)
+            : _producer.Enqueue(record, observer, cancellationToken);
         return queuing.IsCompletedSuccessfully ? queuing : ReleaseIfRejected(queuing, chunk);
     }
 
@@ -314,5 +314,18 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
             chunk.Release();
             throw;
         }
+    }
+
+    /// <summary>One call of <c>SendAsync</c> or <c>EnqueueAsync</c>, until its record is queued.</summary>
+    private readonly record struct SendCall(
+        KafkaMessage<TKey, TValue> Message,
+        TaskCompletionSource<KafkaDelivery>? Result,
+        long FlushNumber
+    )
+    {
+        /// <summary>Set on the slow path, which is admitted before its preparation.</summary>
+        public FlushGeneration? Generation { get; init; }
+
+        public SendTelemetry? Telemetry { get; init; }
     }
 }

@@ -10,9 +10,6 @@ namespace Ottla.Client;
 /// next call sends the commit again. The same holds for an abort. Before the next transaction begins,
 /// <see cref="AwaitCommitOrAbort"/> finishes this one.
 /// </remarks>
-/// <param name="sendsInPreparation">
-/// The sends that still wait for a serializer, a partitioner or buffer space. A commit or abort waits for them first.
-/// </param>
 /// <param name="failures">Collects the delivery failures that no caller awaits, for the next flush to throw.</param>
 /// <param name="isProducerClosed">
 /// Returns whether the producer is closed. It then cannot abort, and the broker does that after the transaction's
@@ -20,7 +17,6 @@ namespace Ottla.Client;
 /// </param>
 internal sealed class KafkaTransaction(
     Producer producer,
-    PendingSendQueue sendsInPreparation,
     DeliveryFailures failures,
     ClientContext context,
     Func<bool> isProducerClosed
@@ -68,11 +64,9 @@ internal sealed class KafkaTransaction(
         ThrowIfEnded();
         if (_abortTask is not null)
             throw new InvalidOperationException("The transaction is already being aborted.");
+        // This wait can be cancelled without any effect. The commit itself waits for the sends that begin meanwhile.
         if (_commitTask is null)
-        {
-            await sendsInPreparation.AllAppended.WaitAsync(cancellationToken).ConfigureAwait(false);
             await producer.Flush(cancellationToken).ConfigureAwait(false);
-        }
 
         try
         {
@@ -169,7 +163,6 @@ internal sealed class KafkaTransaction(
         _ = failures.Take();
         try
         {
-            await sendsInPreparation.AllAppended.ConfigureAwait(false);
             await producer.AbortTransaction().ConfigureAwait(false);
         }
         finally
