@@ -37,6 +37,11 @@ internal sealed class RecordAccumulator
     /// </summary>
     private readonly Dictionary<string, PartitionQueue?[]> _queuesByTopic = [];
 
+    /// <summary>
+    /// The same queues, least recently sent first. A request has a size limit, so in a fixed order, busy partitions
+    /// could fill every request and starve those behind them.
+    /// </summary>
+    private readonly LinkedList<PartitionQueue> _drainOrder = [];
     private readonly Queue<(int Bytes, TaskCompletionSource Reservation)> _bufferWaiters = new();
     private readonly FlushTracker _flushes = new();
     private readonly long _lingerTicks;
@@ -185,8 +190,10 @@ internal sealed class RecordAccumulator
             // in between, and would be sent with the previous transaction's epoch.
             var identity = getIdentity();
             var nextCheckAt = Never;
-            foreach (var queue in _queues.Values)
+            var served = new List<LinkedListNode<PartitionQueue>>();
+            for (var node = _drainOrder.First; node is not null; node = node.Next)
             {
+                var queue = node.Value;
                 if (queue.MustWaitForInFlight(identity))
                     continue;
                 var oldest = queue.OldestBatch;
@@ -211,6 +218,7 @@ internal sealed class RecordAccumulator
                 else if (tryAddToRequest(queue.Partition, oldest.SizeBytes))
                 {
                     taken.Add(queue.Dequeue(identity));
+                    served.Add(node);
                     // A request holds only one batch per partition, so make the sender drain again for the next batch.
                     if (!queue.MustWaitForInFlight(identity))
                         _senderWakeUp.TrySetResult();
@@ -220,6 +228,12 @@ internal sealed class RecordAccumulator
                     // The batch is ready, but cannot be sent now. Check again when it expires, at the latest.
                     nextCheckAt = Math.Min(nextCheckAt, oldest.CreatedAt + _deliveryTimeoutTicks);
                 }
+            }
+
+            foreach (var node in served)
+            {
+                _drainOrder.Remove(node);
+                _drainOrder.AddLast(node);
             }
 
             nextCheckDelay = DelayUntil(nextCheckAt, now);
@@ -404,6 +418,7 @@ internal sealed class RecordAccumulator
         var created = new PartitionQueue(new TopicPartition(topic, partition));
         _queues[created.Partition] = created;
         queues[partition] = created;
+        _drainOrder.AddFirst(created);
         return created;
     }
 
