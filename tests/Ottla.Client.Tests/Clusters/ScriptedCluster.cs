@@ -41,6 +41,9 @@ internal sealed class ScriptedCluster(Func<int, RequestHeader, IMessage> respond
     /// <summary>The most recent heartbeat request.</summary>
     public ConsumerGroupHeartbeatRequest? Heartbeat { get; private set; }
 
+    /// <summary>The most recent heartbeat request of a share group.</summary>
+    public ShareGroupHeartbeatRequest? ShareHeartbeat { get; private set; }
+
     public IServerSocket Listen(string host, int port, int backlog) => throw new NotSupportedException();
 
     public ValueTask<IByteStream> Connect(string host, int port, CancellationToken cancellation) =>
@@ -52,6 +55,8 @@ internal sealed class ScriptedCluster(Func<int, RequestHeader, IMessage> respond
                     Fetches.Add(FetchRequest.Read(ref reader, header.ApiVersion).Topics[0].Partitions[0]);
                 if (header.ApiKey == ApiKey.ConsumerGroupHeartbeat)
                     Heartbeat = ConsumerGroupHeartbeatRequest.Read(ref reader, header.ApiVersion);
+                if (header.ApiKey == ApiKey.ShareGroupHeartbeat)
+                    ShareHeartbeat = ShareGroupHeartbeatRequest.Read(ref reader, header.ApiVersion);
                 if (header.ApiKey == ApiKey.ShareFetch)
                 {
                     Acknowledged.AddRange(

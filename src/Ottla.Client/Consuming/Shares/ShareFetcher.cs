@@ -20,15 +20,13 @@ namespace Ottla.Client.Consuming.Shares;
 internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options)
 {
     private const int NoLeader = -1;
-    private const int RetryBackoffMs = 100;
-    private const int MissingTopicsRefreshIntervalMs = 1_000;
 
     private readonly ShareMembership _membership = new(cluster, options);
     private readonly TopicChangeDetector _topicChanges = new(cluster);
-    private readonly RetryNotifier _retryNotifier = new(cluster.Options.Waiting, cluster.Platform.Time);
+    private readonly MetadataRefresher _metadata = new(cluster, autoCreate: false);
     private readonly Dictionary<int, ShareSession> _sessionsByLeader = [];
     private readonly CancellationTokenSource _closed = new();
-    private IReadOnlyList<string> _topics = [];
+    private HashSet<string> _topics = [];
     private List<(Uuid Topic, int Partition)> _assigned = [];
 
     // The state behind FirstFetch.
@@ -57,7 +55,8 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
 
     public void Subscribe(IReadOnlyList<string> topics)
     {
-        _topics = topics;
+        _topics = [.. topics];
+        _metadata.SetTopics(topics);
         _membership.Subscribe(topics);
     }
 
@@ -80,13 +79,16 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
                 return records;
             if (Interlocked.Exchange(ref _deferredFailure, null) is { } failure)
                 throw failure;
-            await SendFetches(recordsMax, cancellation).ConfigureAwait(false);
+            SendFetches(recordsMax);
             if (deadline.Passed)
                 return records;
-            // Wait for a fetch to complete. If none could be started, try again after the backoff.
+            // Wait for a fetch or a refresh to complete. If a partition cannot be fetched, try again after the backoff.
             using var waiting = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
             var wakeEvents = _sessionsByLeader.Values.Where(s => !s.IsIdle).Select(s => (Task)s.PendingFetch).ToList();
-            var pause = wakeEvents.Count == 0 ? TimeSpan.FromMilliseconds(RetryBackoffMs) : deadline.Left;
+            var shouldRetrySoon = wakeEvents.Count == 0 || _metadata.IsRequested;
+            var pause = shouldRetrySoon ? TimeSpan.FromMilliseconds(MetadataRefresher.BackoffMs) : deadline.Left;
+            if (_metadata.InFlight is { } refresh)
+                wakeEvents.Add(refresh);
             wakeEvents.Add(deadline.Pause(pause, waiting.Token));
             await Task.WhenAny(wakeEvents).ConfigureAwait(false);
             await waiting.CancelAsync().ConfigureAwait(false);
@@ -107,7 +109,15 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
             try
             {
                 var sessionRecords = await session.TakeFetched().ConfigureAwait(false);
-                acquired.AddRange(sessionRecords.Where(fetched => fetched.IsStillAcquired));
+                foreach (var fetched in sessionRecords.Where(fetched => fetched.IsStillAcquired))
+                {
+                    // The fetch may have been sent before the subscription changed.
+                    if (_topics.Contains(fetched.Partition.Topic))
+                        acquired.Add(fetched);
+                    else
+                        fetched.ReleaseAll();
+                }
+
                 TrackFirstFetch(session);
             }
             catch (BrokerException failed)
@@ -143,58 +153,41 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
         await _membership.Leave(closeTimeout).ConfigureAwait(false);
         await _closed.CancelAsync().ConfigureAwait(false);
         cluster.Dispose();
+        if (_metadata.InFlight is { } refresh)
+            await refresh.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _membership.Dispose();
         _closed.Dispose();
     }
 
     /// <summary>
-    /// Notifies the application's <c>Waiting</c> callback, if it has one, of subscribed topics that do not exist.
+    /// Refreshes the metadata in the background if necessary, and starts a fetch at every leader whose previous fetch
+    /// has been collected.
     /// </summary>
-    private async Task ReportMissingTopics(CancellationToken cancellation)
+    private void SendFetches(int? recordsMax)
     {
-        if (cluster.Options.Waiting is null || cluster.MetadataAge.TotalMilliseconds < MissingTopicsRefreshIntervalMs)
-            return;
-        if (_topics.All(topic => _topicChanges.ObserveTopicId(topic) is not null))
-            return;
-        await cluster.Refresh(_topics, autoCreate: false, cancellation).ConfigureAwait(false);
-        _topicChanges.WarnAboutMissing(_topics, []);
-    }
-
-    /// <summary>
-    /// Refreshes the metadata if necessary, and starts a fetch at every leader whose previous fetch has been collected.
-    /// </summary>
-    private async Task SendFetches(int? recordsMax, CancellationToken cancellation)
-    {
-        var assignedByTopic = _membership.Assigned;
-        try
+        var metadata = cluster.Metadata;
+        // The assignment has the previous subscription's topics until the coordinator has responded.
+        _assigned =
+        [
+            .. _membership
+                .Assigned.Where(topic => metadata.Topic(topic.Key) is not { } known || _topics.Contains(known.Name))
+                .SelectMany(topic => topic.Value.Select(index => (topic.Key, index))),
+        ];
+        var partitionsByLeader = GroupAssignedByLeader(metadata);
+        if (partitionsByLeader.ContainsKey(NoLeader))
+            _metadata.Request();
+        foreach (var session in _sessionsByLeader.Values.Where(s => s.IsIdle && s.NeedsMetadataRefresh))
         {
-            await ReportMissingTopics(cancellation).ConfigureAwait(false);
-            if (assignedByTopic.Count == 0)
-                return;
-            var isRefreshDue =
-                _sessionsByLeader.Values.Any(s => s.NeedsMetadataRefresh)
-                && cluster.MetadataAge.TotalMilliseconds >= RetryBackoffMs;
-            if (isRefreshDue || cluster.IsMetadataStale)
-            {
-                await cluster.Refresh(_topics, autoCreate: false, cancellation).ConfigureAwait(false);
-                foreach (var session in _sessionsByLeader.Values)
-                    session.NeedsMetadataRefresh = false;
-            }
-
-            var metadata = cluster.Metadata;
-            _assigned = [.. assignedByTopic.SelectMany(topic => topic.Value.Select(index => (topic.Key, index)))];
-            var partitionsByLeader = GroupAssignedByLeader(metadata);
-
-            // The refreshed metadata is used by the next call. This one fetches only from the known leaders.
-            if (partitionsByLeader.ContainsKey(NoLeader))
-                await cluster.Refresh(_topics, autoCreate: false, cancellation).ConfigureAwait(false);
-            StartFetches(partitionsByLeader, recordsMax);
-
-            _retryNotifier.OnSuccess();
+            _metadata.Request();
+            session.NeedsMetadataRefresh = false;
         }
-        catch (BrokerException failure) when (failure.Code.IsRetriable())
+
+        StartFetches(partitionsByLeader, recordsMax);
+        if (_metadata.Update(_closed.Token))
         {
-            _retryNotifier.OnFailure(failure);
+            foreach (var topic in _topics)
+                _topicChanges.ObserveTopicId(topic);
+            _topicChanges.WarnAboutMissing(_topics, []);
         }
     }
 
@@ -222,6 +215,10 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
             if (session.IsIdle)
                 session.StartFetch(partitions, recordsPerLeader, _closed.Token);
         }
+
+        // A leader that has none of the partitions any more must still get the last acknowledgements.
+        foreach (var session in _sessionsByLeader.Values.Where(s => s.IsIdle && s.HasPendingAcknowledgements))
+            session.StartFetch([], recordsPerLeader, _closed.Token);
     }
 
     /// <summary>Completes <see cref="FirstFetch"/> once every assigned partition has had a successful fetch.</summary>

@@ -20,7 +20,15 @@ internal sealed class ShareMembership : IDisposable
     private readonly Lock _lock = new();
     private int _memberEpoch = JoinEpoch;
     private IReadOnlyList<string> _subscribedTopics = [];
+
+    /// <summary>
+    /// Whether the last heartbeat has succeeded, and the coordinator has the current topics. A lost response may have
+    /// carried an assignment, which the coordinator sends again only for a heartbeat that lists the topics.
+    /// </summary>
     private bool _isSubscriptionSent;
+
+    /// <summary>Whether a heartbeat was sent, so that the coordinator may have admitted the member.</summary>
+    private bool _mayBeMember;
     private IReadOnlyDictionary<Uuid, IReadOnlyList<int>> _assigned = new Dictionary<Uuid, IReadOnlyList<int>>();
     private BrokerException? _fatalError;
 
@@ -62,8 +70,8 @@ internal sealed class ShareMembership : IDisposable
     public async Task Leave(CancellationToken cancellation)
     {
         await _heartbeats.Stop().ConfigureAwait(false);
-        // The member has not joined. Heartbeats have stopped, so the epoch can be read without the lock.
-        if (_memberEpoch == JoinEpoch)
+        // Heartbeats have stopped, so no lock is needed.
+        if (!_mayBeMember)
             return;
         try
         {
@@ -96,12 +104,17 @@ internal sealed class ShareMembership : IDisposable
             topics = _subscribedTopics;
             request.MemberEpoch = _memberEpoch;
             var isJoining = _memberEpoch == JoinEpoch;
-            request.RackId = isJoining && _options.RackId.Length > 0 ? _options.RackId : null;
             if (isJoining || !_isSubscriptionSent)
+            {
+                request.RackId = _options.RackId.Length > 0 ? _options.RackId : null;
                 request.SubscribedTopicNames = [.. topics];
+            }
+
+            _isSubscriptionSent = false;
         }
 
         var connection = await _coordinator.Connect(closed).ConfigureAwait(false);
+        _mayBeMember = true;
         var response = await connection.SendRequest(Apis.ShareGroupHeartbeat, request, closed).ConfigureAwait(false);
         BrokerException.ThrowIf(
             response.ErrorCode,

@@ -23,6 +23,12 @@ internal sealed record ShareFetchedRecords(
 
     public void Acknowledge(long offset, AcknowledgeType type) =>
         Session.Acknowledge(TopicId, Partition.Partition, offset, offset, type);
+
+    public void ReleaseAll()
+    {
+        foreach (var record in Records)
+            Acknowledge(record.Offset.Value, AcknowledgeType.Release);
+    }
 }
 
 /// <summary>The share session with one broker, which fetches and acknowledges records.</summary>
@@ -290,6 +296,8 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
         var included = partitions
             .Where(partition => opensSession || !_sessionPartitions.Contains(partition))
             .Union(acknowledgements.Keys);
+        // Listing a partition for its acknowledgements also adds it to the session.
+        var forgotten = _sessionPartitions.Union(acknowledgements.Keys).Except(partitions);
         return new ShareFetchRequest
         {
             GroupId = options.GroupId,
@@ -302,7 +310,7 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
             BatchSize = recordsMax,
             ShareAcquireMode = options.LimitsRecords ? RecordLimitAcquireMode : BatchOptimizedAcquireMode,
             Topics = ToFetchTopics(included, acknowledgements),
-            ForgottenTopicsData = opensSession ? [] : [.. ToForgottenTopics(_sessionPartitions.Except(partitions))],
+            ForgottenTopicsData = opensSession ? [] : [.. ToForgottenTopics(forgotten)],
         };
     }
 

@@ -62,6 +62,13 @@ internal sealed class AcquiredRecords(
         return null;
     }
 
+    /// <summary>Changes the subscription, and releases the waiting records of other topics.</summary>
+    public void Subscribe(string[] topics)
+    {
+        fetcher.Subscribe(topics);
+        ReleaseWaitingWhere(entry => !topics.Contains(entry.Record.Topic));
+    }
+
     public void AcknowledgeCurrent(AcknowledgeType type)
     {
         if (_current is not { } current)

@@ -128,7 +128,7 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
         var renewalLoop = AcknowledgeAndRenewPeriodically(timer);
         try
         {
-            _fetcher.Subscribe(topics);
+            await Subscribe(topics).ConfigureAwait(false);
             while (!stop.IsCancellationRequested && !renewalLoop.IsFaulted)
             {
                 var record = await AcknowledgeAndGetNext(stop.Token).ConfigureAwait(false);
@@ -153,6 +153,20 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
             timer.Dispose();
             await EndLoop().ConfigureAwait(false);
             await renewalLoop.ConfigureAwait(false);
+        }
+    }
+
+    private async Task Subscribe(string[] topics)
+    {
+        await _recordsGate.WaitAsync().ConfigureAwait(false);
+        try
+        {
+            if (!_lifetime.IsClosing)
+                _records.Subscribe(topics);
+        }
+        finally
+        {
+            _recordsGate.Release();
         }
     }
 
