@@ -22,6 +22,9 @@ internal enum ConnectionPurpose
 
     /// <summary>Requests to a group or transaction coordinator.</summary>
     Coordination,
+
+    /// <summary>A consumer's offset commits and lookups, which must not wait behind its JoinGroup.</summary>
+    Offsets,
 }
 
 /// <summary>
@@ -444,7 +447,8 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
     {
         // Like Kafka's clients, report a coordinator connection's metrics under int.MaxValue - id, apart from the
         // broker's other traffic.
-        var traffic = Traffic?.ForNode(purpose == ConnectionPurpose.Coordination ? int.MaxValue - id : id);
+        var isToCoordinator = purpose is ConnectionPurpose.Coordination or ConnectionPurpose.Offsets;
+        var traffic = Traffic?.ForNode(isToCoordinator ? int.MaxValue - id : id);
         // Given the expected cluster ID and node ID, a broker rejects a connection that was meant for another node
         // (KIP-1242). Brokers do not accept a node ID alone, so neither is sent while the cluster ID is unknown, as it
         // can be when a coordinator is contacted first.

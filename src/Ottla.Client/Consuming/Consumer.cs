@@ -11,12 +11,12 @@ namespace Ottla.Client.Consuming;
 /// <summary>Reads records from assigned partitions, or from subscribed topics as a member of a group.</summary>
 /// <remarks>
 /// <para>
-/// It is not thread-safe. Only fetches and heartbeats run outside <see cref="Poll"/>, which retries retriable errors.
-/// It buffers at most two responses for each leader, of up to <see cref="ConsumerOptions.FetchMaxBytes"/> each.
+/// It is not thread-safe. Its requests run in the background, and <see cref="Poll"/> applies their results and retries
+/// retriable errors. It buffers at most two responses for each partition.
 /// </para>
 /// <para>A poll first moves back to any records of the previous poll that were not read. It then repeats:</para>
 /// <list type="number">
-/// <item>Refresh the metadata, take part in a rebalance, commit automatically and look up missing positions.</item>
+/// <item>Take part in a rebalance, and start the metadata refresh, commit and offset lookups that are due.</item>
 /// <item>Buffer the completed fetch responses, and take records from the buffer.</item>
 /// <item>Send new fetches.</item>
 /// <item>Return if there are records or the timeout has passed. Otherwise, wait for a response or a rebalance.</item>
@@ -24,28 +24,24 @@ namespace Ottla.Client.Consuming;
 /// </remarks>
 public sealed class Consumer : IAsyncDisposable
 {
-    /// <summary>The minimum time before metadata is requested again after a metadata or leader error.</summary>
-    private const int MetadataRefreshBackoffMs = 100;
-
-    /// <summary>How often metadata is refreshed while a subscribed topic does not exist.</summary>
-    private const int MissingTopicsRefreshIntervalMs = 1_000;
-
     private readonly Cluster _cluster;
     private readonly ConsumerOptions _options;
     private readonly NetworkPlatform _platform;
     private readonly Fetcher _fetcher;
     private readonly ConsumerMetrics _metrics;
     private readonly TelemetryReporter _telemetryReporter;
-    private readonly RetryNotifier _retryNotifier;
+    private readonly RetryNotifier _joinRetryNotifier;
+    private readonly MetadataRefresher _metadata;
     private readonly TopicChangeDetector _topicChanges;
     private readonly Dictionary<TopicPartition, PartitionState> _assigned = [];
     private readonly FetchBuffer _fetchBuffer;
     private readonly PartitionPositions _positions;
-    private readonly OffsetCommitter _committer;
     private readonly CancellationTokenSource _closed = new();
 
-    /// <summary>Null without a group ID.</summary>
+    // These are null without a group ID.
     private readonly CoordinatorLocator? _coordinator;
+    private readonly CommitQueue? _commits;
+    private readonly PositionCommitter? _committer;
 
     // The partitions for which the application has called Seek or Commit since the last poll. Moving back to unread
     // records must undo neither.
@@ -61,7 +57,7 @@ public sealed class Consumer : IAsyncDisposable
     private PolledRecords _lastPoll = new([]);
 
     /// <summary>Joins the group and sends heartbeats. Null until the consumer subscribes.</summary>
-    private IMembership? _membership;
+    private volatile IMembership? _membership;
     private IRebalanceListener? _listener;
     private Subscription? _subscription;
 
@@ -74,8 +70,9 @@ public sealed class Consumer : IAsyncDisposable
     /// field, so that it survives a failed attempt to apply the assignment.
     /// </summary>
     private bool _hasRevokedPartitions;
-    private bool _needsMetadataRefresh;
-    private long _metadataRefreshedAt;
+
+    /// <summary>The end of the retry backoff after a step of a rebalance has failed.</summary>
+    private Deadline? _joinBackoff;
 
     /// <summary>Creates the client, which connects on first use.</summary>
     /// <exception cref="Settings.SettingException">An option is invalid.</exception>
@@ -87,7 +84,8 @@ public sealed class Consumer : IAsyncDisposable
         _platform = platform;
         _metrics = new ConsumerMetrics(platform.Time);
         _fetcher = new Fetcher(_cluster, options, _metrics);
-        _retryNotifier = new RetryNotifier(client.Waiting, platform.Time);
+        _joinRetryNotifier = new RetryNotifier(client.Waiting, platform.Time);
+        _metadata = new MetadataRefresher(_cluster, options.AllowAutoCreateTopics);
         _topicChanges = new TopicChangeDetector(_cluster);
         _telemetryReporter = new TelemetryReporter(_cluster, () => Metrics, TelemetryLabels);
         _telemetryReporter.Start();
@@ -95,23 +93,20 @@ public sealed class Consumer : IAsyncDisposable
         if (options.GroupId is not null)
         {
             _coordinator = new CoordinatorLocator(_cluster, options.GroupId);
-            groupOffsets = new GroupOffsets(_coordinator, options.GroupId);
+            groupOffsets = new GroupOffsets(_coordinator, options.GroupId) { Purpose = ConnectionPurpose.Offsets };
+            _commits = new CommitQueue(_assigned, _cluster, groupOffsets, _metrics, () => _membership);
+            _committer = new PositionCommitter(
+                _assigned,
+                _commits,
+                new AutoCommitTimer(options, platform.Time),
+                new RetryNotifier(client.Waiting, platform.Time)
+            );
         }
 
         _fetchBuffer = new FetchBuffer(_assigned, options, _metrics, acceptsRecordsOf: partition =>
             Backpressure?.Accepts(partition) ?? true
         );
         _positions = new PartitionPositions(_assigned, options, _cluster, _topicChanges, groupOffsets, platform.Time);
-        _committer = new OffsetCommitter(
-            _assigned,
-            options,
-            _cluster,
-            _topicChanges,
-            groupOffsets,
-            platform.Time,
-            _metrics,
-            currentIdentity: () => _membership?.Identity ?? MemberIdentity.None
-        );
     }
 
     /// <summary>The consumer's metrics, with the names of the Java client.</summary>
@@ -174,16 +169,12 @@ public sealed class Consumer : IAsyncDisposable
     /// </summary>
     public void Assign(IReadOnlyDictionary<TopicPartition, StartAt?> partitions)
     {
-        if (_subscription is not null)
-            throw new InvalidOperationException(
-                "This consumer subscribes to topics; its group assigns the partitions."
-            );
+        ThrowIfSubscribed();
         _assigned.Clear();
         _lastPoll = new([]);
         foreach (var (partition, start) in partitions)
             _assigned[partition] = new PartitionState(partition, start);
-        _metrics.UpdateAssignment(_assigned.Keys);
-        _needsMetadataRefresh = true;
+        OnAssignedManually();
     }
 
     /// <summary>Changes the position in a partition.</summary>
@@ -215,7 +206,9 @@ public sealed class Consumer : IAsyncDisposable
     /// If the application stops partway through the result, the next poll returns the rest again, and it is not
     /// committed.
     /// </remarks>
-    /// <param name="timeoutMs">How long to wait.</param>
+    /// <param name="timeoutMs">
+    /// How long to wait. With 0, a consumer that cannot fetch yet still waits for its metadata and start offsets.
+    /// </param>
     /// <exception cref="BrokerException">An error that is not retriable, such as a missing permission.</exception>
     public async ValueTask<IReadOnlyList<ConsumedRecord>> Poll(int timeoutMs, CancellationToken cancellation = default)
     {
@@ -228,6 +221,8 @@ public sealed class Consumer : IAsyncDisposable
         _membership?.SetPolling(true);
         try
         {
+            if (timeoutMs == 0)
+                await AwaitFirstPosition(cancellation).ConfigureAwait(false);
             var records = await PollUntil(Deadline.In(_platform.Time, timeoutMs), cancellation).ConfigureAwait(false);
             _lastPoll = new PolledRecords(records);
             _seekedSincePoll.Clear();
@@ -263,22 +258,7 @@ public sealed class Consumer : IAsyncDisposable
         CancellationToken cancellation = default
     )
     {
-        if (_coordinator is null)
-            throw new InvalidOperationException("Committing offsets requires a group.id.");
-        await _cluster
-            .Retry(
-                "commit",
-                _cluster.Options.ApiTimeoutMs,
-                async token =>
-                {
-                    await CommitOnce(offsets, token).ConfigureAwait(false);
-
-                    // Retry requires a result, which is not used.
-                    return true;
-                },
-                cancellation
-            )
-            .ConfigureAwait(false);
+        await StartCommit(offsets, withRetries: true, cancellation).ConfigureAwait(false);
         foreach (var (partition, offset) in offsets)
         {
             if (!_assigned.TryGetValue(partition, out var state))
@@ -313,6 +293,20 @@ public sealed class Consumer : IAsyncDisposable
     /// <summary>The membership has ended, and other members may already own the assigned partitions.</summary>
     internal bool HasLostPartitions => _membership?.HasLostPartitions == true;
 
+    internal bool HasCommitInFlight => _commits is { Idle.IsCompleted: false };
+
+    /// <summary>Replaces a manual assignment. A partition that stays keeps its position, seek and records.</summary>
+    internal void Reassign(IReadOnlyCollection<TopicPartition> partitions)
+    {
+        ThrowIfSubscribed();
+        RewindToUnreadRecords(_lastPoll.CountForNextPoll);
+        foreach (var removed in _assigned.Keys.Except(partitions).ToList())
+            _assigned.Remove(removed);
+        foreach (var partition in partitions)
+            _assigned.TryAdd(partition, new PartitionState(partition, start: null));
+        OnAssignedManually();
+    }
+
     /// <summary>
     /// Does what a poll does except for returning records: takes part in rebalances and resets
     /// <c>max.poll.interval.ms</c>.
@@ -340,6 +334,7 @@ public sealed class Consumer : IAsyncDisposable
         RewindToUnreadRecords(_lastPoll.CountForClose);
         try
         {
+            await AwaitCommits(closeTimeout).ConfigureAwait(false);
             await RevokePartitions([.. _assigned.Keys], closeTimeout).ConfigureAwait(false);
             if (_membership is not null)
                 await _membership.Leave(closeTimeout).ConfigureAwait(false);
@@ -352,18 +347,51 @@ public sealed class Consumer : IAsyncDisposable
         await _telemetryReporter.DisposeAsync().ConfigureAwait(false);
         await _closed.CancelAsync().ConfigureAwait(false);
         _cluster.Dispose();
-        await Task.WhenAll(_fetcher.InFlight).ConfigureAwait(false);
-        // Wait for the canceled join, and observe its exception.
-        if (_pendingJoin is not null)
-            await _pendingJoin
-                .ContinueWith(static joining => _ = joining.Exception, TaskScheduler.Default)
-                .ConfigureAwait(false);
+        // Wait for the canceled requests, and observe their exceptions.
+        var requests = _fetcher.InFlight.Concat(PendingLookups()).Append(_pendingJoin ?? Task.CompletedTask);
+        await Task.WhenAll(requests).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _membership?.Dispose();
         _closed.Dispose();
     }
 
-    internal Task CommitOnce(IReadOnlyDictionary<TopicPartition, Offset> offsets, CancellationToken cancellation) =>
-        _committer.CommitOnce(offsets, cancellation);
+    /// <summary>
+    /// Queues a commit behind the earlier ones. The consumer may be used again before the task completes.
+    /// </summary>
+    internal Task StartCommit(
+        IReadOnlyDictionary<TopicPartition, Offset> offsets,
+        bool withRetries,
+        CancellationToken cancellation
+    )
+    {
+        var commits = _commits ?? throw new InvalidOperationException("Committing offsets requires a group.id.");
+        return commits.Commit(offsets, withRetries, cancellation);
+    }
+
+    /// <summary>Queues a single attempt to commit, which only the end of a close cancels.</summary>
+    internal Task StartBackgroundCommit(IReadOnlyDictionary<TopicPartition, Offset> offsets) =>
+        StartCommit(offsets, withRetries: false, _closed.Token);
+
+    /// <summary>
+    /// Waits for one attempt to get the metadata, the committed offsets and the start offsets, unless a partition can
+    /// be fetched. A poll without a timeout thus resolves a seek, and a loop of such polls does not spin at the start.
+    /// </summary>
+    private async Task AwaitFirstPosition(CancellationToken cancellation)
+    {
+        const int Steps = 3;
+        for (var step = 0; step < Steps && !_assigned.Values.Any(CanFetch); step++)
+        {
+            await PrepareToFetch(Deadline.In(_platform.Time, 0), cancellation).ConfigureAwait(false);
+            var lookups = PendingLookups().ToList();
+            if (lookups.Count == 0)
+                return;
+            await Task.WhenAny(lookups).WaitAsync(cancellation).ConfigureAwait(false);
+        }
+
+        bool CanFetch(PartitionState state) => _metadata.HasMetadata && state.Position is not null;
+    }
+
+    private IEnumerable<Task> PendingLookups() =>
+        _metadata.InFlight is { } refresh ? _positions.InFlight.Append(refresh) : _positions.InFlight;
 
     private async ValueTask<List<ConsumedRecord>> PollUntil(Deadline deadline, CancellationToken cancellation)
     {
@@ -375,11 +403,11 @@ public sealed class Consumer : IAsyncDisposable
             var backpressureRelieved = Backpressure?.Relieved;
             var records = _fetchBuffer.Drain();
             var hasUnfetchablePartitions = _fetcher.SendFetches(_assigned.Values, _closed.Token);
-            _needsMetadataRefresh |= hasUnfetchablePartitions;
+            if (hasUnfetchablePartitions)
+                _metadata.Request();
             if (records.Count > 0 || deadline.Passed)
                 return records;
-            await WaitForActivity(deadline, hasUnfetchablePartitions, backpressureRelieved, cancellation)
-                .ConfigureAwait(false);
+            await WaitForActivity(deadline, backpressureRelieved, cancellation).ConfigureAwait(false);
         }
     }
 
@@ -443,7 +471,22 @@ public sealed class Consumer : IAsyncDisposable
             _options.GroupProtocol == GroupProtocol.Consumer
                 ? new ConsumerMembership(_cluster, _options, _coordinator) { Pattern = subscription.Pattern }
                 : new ClassicMembership(_cluster, _options, _coordinator);
-        _needsMetadataRefresh = true;
+        // A predicate or pattern subscription has no names, and null requests all topics.
+        _metadata.SetTopics(subscription.Names);
+    }
+
+    private void ThrowIfSubscribed()
+    {
+        if (_subscription is not null)
+            throw new InvalidOperationException(
+                "This consumer subscribes to topics; its group assigns the partitions."
+            );
+    }
+
+    private void OnAssignedManually()
+    {
+        _metrics.UpdateAssignment(_assigned.Keys);
+        _metadata.SetTopics([.. _assigned.Keys.Select(partition => partition.Topic).Distinct()]);
     }
 
     private PartitionState GetAssignedState(TopicPartition partition) =>
@@ -452,59 +495,42 @@ public sealed class Consumer : IAsyncDisposable
             : throw new InvalidOperationException($"{partition} is not assigned to this consumer.");
 
     /// <summary>
-    /// Updates the metadata, group membership, automatic commits and positions. A retriable error ends this attempt but
-    /// not the poll.
+    /// Advances the metadata, group membership, automatic commits and positions. Each has its own backoff after a
+    /// retriable error, so that none holds up the others or the partitions that can be read.
     /// </summary>
     private async Task PrepareToFetch(Deadline deadline, CancellationToken cancellation)
     {
-        try
+        if (_metadata.Update(_closed.Token))
         {
-            await RefreshMetadata(cancellation).ConfigureAwait(false);
-            if (_membership is not null)
-                await RejoinIfNeeded(deadline, cancellation).ConfigureAwait(false);
-            _positions.ResetRecreatedPartitions(OnPartitionRecreated);
-            await _committer.AutoCommitIfDue(cancellation).ConfigureAwait(false);
-            await _positions.InitializePositions(cancellation).ConfigureAwait(false);
-            _retryNotifier.OnSuccess();
+            ThrowOnFatalTopicError(_metadata.Topics);
+            // Warn the application of topics and partitions that stay missing.
+            _topicChanges.WarnAboutMissing(_metadata.Topics ?? [], _assigned.Keys);
         }
-        catch (BrokerException failed) when (IsRetriableInPoll(failed.Code))
-        {
-            _retryNotifier.OnFailure(failed);
-            _needsMetadataRefresh = true;
-            await deadline
-                .Pause(TimeSpan.FromMilliseconds(MetadataRefreshBackoffMs), cancellation)
-                .ConfigureAwait(false);
-        }
+
+        if (_membership is not null && !IsJoinBackingOff)
+            await TryRejoin(deadline, cancellation).ConfigureAwait(false);
+        _positions.ResetRecreatedPartitions(OnPartitionRecreated);
+        _committer?.CommitIfDue(isAssignedManually: _subscription is null, _closed.Token);
+        if (_positions.CollectLookups())
+            _metadata.Request();
+        if (_metadata.HasMetadata)
+            _positions.StartLookups(_closed.Token);
     }
 
-    private static bool IsRetriableInPoll(ErrorCode code) =>
-        code.IsRetriable()
-        || code
-            is ErrorCode.RebalanceInProgress
-                or ErrorCode.UnknownMemberId
-                or ErrorCode.IllegalGeneration
-                or ErrorCode.StaleMemberEpoch
-                or ErrorCode.FencedMemberEpoch
-                or ErrorCode.BrokerNotAvailable;
+    private bool IsJoinBackingOff => _joinBackoff is { Passed: false };
 
-    private async Task RefreshMetadata(CancellationToken cancellation)
+    private async Task TryRejoin(Deadline deadline, CancellationToken cancellation)
     {
-        var metadataAgeMs = _platform.Time.GetElapsedTime(_metadataRefreshedAt).TotalMilliseconds;
-        var hasMissingTopics = _subscription?.Names is not null && SubscribedPartitionCounts().ContainsValue(0);
-        var isRequestedRefreshDue = _needsMetadataRefresh && metadataAgeMs > MetadataRefreshBackoffMs;
-        var isMissingTopicsCheckDue = hasMissingTopics && metadataAgeMs > MissingTopicsRefreshIntervalMs;
-        if (!isRequestedRefreshDue && !isMissingTopicsCheckDue && !_cluster.IsMetadataStale)
-            return;
-        // A predicate or pattern subscription has no names, and null requests all topics.
-        var names = _subscription is not null
-            ? _subscription.Names
-            : [.. _assigned.Keys.Select(p => p.Topic).Distinct()];
-        await _cluster.Refresh(names, _options.AllowAutoCreateTopics, cancellation).ConfigureAwait(false);
-        _metadataRefreshedAt = _platform.Time.GetTimestamp();
-        _needsMetadataRefresh = false;
-        ThrowOnFatalTopicError(names);
-        // Warn the application of topics and partitions that stay missing.
-        _topicChanges.WarnAboutMissing(names ?? [], _assigned.Keys);
+        try
+        {
+            await RejoinIfNeeded(deadline, cancellation).ConfigureAwait(false);
+        }
+        catch (BrokerException failed) when (failed.Code.IsRetriableInPoll())
+        {
+            _joinRetryNotifier.OnFailure(failed);
+            _joinBackoff = Deadline.In(_platform.Time, MetadataRefresher.BackoffMs);
+            _metadata.Request();
+        }
     }
 
     private void ThrowOnFatalTopicError(IReadOnlyList<string>? names)
@@ -540,6 +566,8 @@ public sealed class Consumer : IAsyncDisposable
     {
         if (_pendingJoin is null)
         {
+            if (!_metadata.HasMetadata)
+                return;
             var topics = SubscribedPartitionCounts();
             if (!_membership!.NeedsAssignment && !_membership.HasSubscriptionChanged(topics))
                 return;
@@ -581,11 +609,12 @@ public sealed class Consumer : IAsyncDisposable
         await RevokePartitions(revoked, cancellation).ConfigureAwait(false);
         // Clear the join only now: if the revocation fails, the next attempt needs its assignment again.
         _pendingJoin = null;
+        _joinRetryNotifier.OnSuccess();
         var added = partitions.Where(p => !_assigned.ContainsKey(p)).ToList();
         foreach (var partition in added)
             _assigned[partition] = new PartitionState(partition, start: null);
         if (added.Any(p => _cluster.Metadata.Partition(p) is null))
-            _needsMetadataRefresh = true;
+            _metadata.Request();
         _metrics.UpdateAssignment(_assigned.Keys);
         _metrics.RecordRebalance(_platform.Time.GetElapsedTime(_joinStartedAt));
         _membership!.OnAssignmentApplied(_assigned.Keys, _hasRevokedPartitions);
@@ -595,16 +624,18 @@ public sealed class Consumer : IAsyncDisposable
     }
 
     /// <summary>
-    /// Commits if automatic commits are on, notifies the listener and removes the partitions from the assignment.
+    /// Waits for the commits in flight, commits if automatic commits are on, notifies the listener and removes the
+    /// partitions from the assignment.
     /// </summary>
     private async Task RevokePartitions(List<TopicPartition> partitions, CancellationToken cancellation)
     {
         if (partitions.Count == 0)
             return;
+        await AwaitCommits(cancellation).ConfigureAwait(false);
         try
         {
-            if (!HasLostPartitions)
-                await _committer.AutoCommit(cancellation).ConfigureAwait(false);
+            if (_committer is not null && !HasLostPartitions)
+                await _committer.CommitNow(cancellation).ConfigureAwait(false);
         }
         catch (BrokerException refused) when (!refused.Code.IsRetriable())
         {
@@ -622,7 +653,15 @@ public sealed class Consumer : IAsyncDisposable
             // too.
             foreach (var partition in partitions)
                 _assigned.Remove(partition);
+            _commits?.OnPartitionsRevoked();
         }
+    }
+
+    /// <summary>A cancellation only ends the wait, so that the listener still learns of the revocation.</summary>
+    private async Task AwaitCommits(CancellationToken cancellation)
+    {
+        if (_commits is not null)
+            await _commits.Idle.WaitAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private void HandleFetchOutcomes(List<FetchOutcome> outcomes)
@@ -651,14 +690,14 @@ public sealed class Consumer : IAsyncDisposable
                     // The response omitted the partition, or the fetcher falls back from a read replica to the leader.
                     break;
                 case ErrorCode.OffsetOutOfRange:
-                    state.Seek(_positions.PositionFromResetPolicy(state.Partition));
+                    _positions.HandleOutOfRange(state, fetchOffset);
                     break;
                 case ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch when hasNewLeader:
                     // The fetcher has already applied the new leader from the response (KIP-951).
                     break;
                 case ErrorCode.BrokerNotAvailable:
                 case var retriable when retriable.IsRetriable():
-                    _needsMetadataRefresh = true;
+                    _metadata.Request();
                     break;
                 default:
                     throw new BrokerException(
@@ -671,26 +710,23 @@ public sealed class Consumer : IAsyncDisposable
     }
 
     /// <summary>
-    /// Waits until a fetch or join completes, the membership changes, backpressure ends, a retry is due, or the poll
-    /// times out.
+    /// Waits until a fetch, lookup or join completes, the membership changes, backpressure ends, a retry is due, or the
+    /// poll times out.
     /// </summary>
-    private async Task WaitForActivity(
-        Deadline deadline,
-        bool hasUnfetchablePartitions,
-        Task? backpressureRelieved,
-        CancellationToken cancellation
-    )
+    private async Task WaitForActivity(Deadline deadline, Task? backpressureRelieved, CancellationToken cancellation)
     {
-        var events = new List<Task>(_fetcher.InFlight);
+        var events = new List<Task>(_fetcher.InFlight.Concat(PendingLookups()));
         // While an assignment is needed, Changed may already be complete and would end every wait at once.
         if (_membership is { NeedsAssignment: false })
             events.Add(_membership.Changed);
-        if (_pendingJoin is not null)
+        if (_pendingJoin is not null && !IsJoinBackingOff)
             events.Add(_pendingJoin);
         if (backpressureRelieved is not null)
             events.Add(backpressureRelieved);
-        var shouldRetrySoon = hasUnfetchablePartitions || _needsMetadataRefresh || _fetcher.InFlight.Count == 0;
-        var pause = shouldRetrySoon ? TimeSpan.FromMilliseconds(MetadataRefreshBackoffMs) : deadline.Left;
+        var isRebalancing = _pendingJoin is not null || _membership is { NeedsAssignment: true };
+        var shouldRetrySoon =
+            _metadata.IsRequested || isRebalancing || !_positions.AreAllKnown || _fetcher.InFlight.Count == 0;
+        var pause = shouldRetrySoon ? TimeSpan.FromMilliseconds(MetadataRefresher.BackoffMs) : deadline.Left;
         using var waiting = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         events.Add(deadline.Pause(pause, waiting.Token));
         await Task.WhenAny(events).ConfigureAwait(false);

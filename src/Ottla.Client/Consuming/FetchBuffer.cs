@@ -18,8 +18,21 @@ internal sealed class FetchBuffer(
     Func<TopicPartition, bool> acceptsRecordsOf
 )
 {
+    /// <summary>
+    /// A partition's records may overtake others if they are at most this part of its fetch size. Larger ones keep the
+    /// order of the responses, so that few response buffers are held at a time.
+    /// </summary>
+    private const int SmallFetchDivisor = 16;
+
     private readonly Queue<CompletedFetch> _completedFetches = [];
+
+    /// <summary>The few records of quiet partitions, which do not wait behind the backlog of others.</summary>
+    private readonly Queue<CompletedFetch> _smallFetches = [];
     private readonly RecordMemory _memory = new() { UsesOwnArrays = options.UsesOwnArrays };
+    private long _servedCount;
+
+    /// <summary>Whether small fetches have filled the last poll, so that the others go first in the next one.</summary>
+    private bool _haveSmallFetchesFilledPoll;
 
     public void Add(
         PartitionState state,
@@ -44,23 +57,35 @@ internal sealed class FetchBuffer(
         {
             OnUnreadableBatch = options.OnUnreadableBatch,
         };
+        // A response without a complete batch has not served the partition.
+        if (fetched.EndOffset > fetchOffset)
+            state.ServedNumber = ++_servedCount;
+        var isSmall =
+            state.Fetched is null && data.Records.Length <= options.MaxPartitionFetchBytes / SmallFetchDivisor;
         state.BufferRecords(fetched);
-        _completedFetches.Enqueue(new CompletedFetch(state, fetched));
+        (isSmall ? _smallFetches : _completedFetches).Enqueue(new CompletedFetch(state, fetched));
     }
 
-    /// <summary>
-    /// Returns buffered records in the order of the responses, so that no partition starves and response buffers are
-    /// released early.
-    /// </summary>
+    /// <summary>Returns the records of small fetches, and then the others, each in the order of the responses.</summary>
     public List<ConsumedRecord> Drain()
     {
         var records = new List<ConsumedRecord>();
+        if (_haveSmallFetchesFilledPoll)
+            Drain(_completedFetches, records);
+        var hadSpace = records.Count < options.MaxPollRecords;
+        Drain(_smallFetches, records);
+        _haveSmallFetchesFilledPoll = hadSpace && records.Count == options.MaxPollRecords;
+        Drain(_completedFetches, records);
+        return records;
+    }
 
+    private void Drain(Queue<CompletedFetch> fetches, List<ConsumedRecord> records)
+    {
         // Visit each entry at most once, because the loop queues some entries again.
-        var entryCount = _completedFetches.Count;
+        var entryCount = fetches.Count;
         for (var visited = 0; visited < entryCount && records.Count < options.MaxPollRecords; visited++)
         {
-            var (state, fetched) = _completedFetches.Peek();
+            var (state, fetched) = fetches.Peek();
             // A partition can have two buffered responses, and only the older one may be read.
             var isNextForPartition = state.Fetched == fetched;
             var canConsume =
@@ -72,7 +97,7 @@ internal sealed class FetchBuffer(
                     // At max.poll.records, the entry stays at the head of the queue for the next poll.
                     var isExhausted = DrainPartition(state, fetched, records);
                     if (!isExhausted)
-                        return records;
+                        return;
                 }
                 catch (BrokerException)
                 {
@@ -86,14 +111,12 @@ internal sealed class FetchBuffer(
             else if (state.IsBuffered(fetched) && IsAssigned(state))
             {
                 // The records are still valid but cannot be returned yet, so they move to the back of the queue.
-                _completedFetches.Enqueue(new CompletedFetch(state, fetched));
+                fetches.Enqueue(new CompletedFetch(state, fetched));
             }
 
             // The entry was read or queued again, or a seek or a revocation has made it obsolete.
-            _completedFetches.Dequeue();
+            fetches.Dequeue();
         }
-
-        return records;
     }
 
     /// <summary>

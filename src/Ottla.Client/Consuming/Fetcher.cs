@@ -13,7 +13,7 @@ namespace Ottla.Client.Consuming;
 /// </summary>
 /// <remarks>
 /// It uses no fetch sessions: a consumer reads few partitions from each broker, so listing them in every request is
-/// cheap.
+/// cheap. It also lets the consumer choose their order.
 /// </remarks>
 internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, ConsumerMetrics metrics)
 {
@@ -21,6 +21,12 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
     private const int NoSessionEpoch = -1;
     private const int FirstVersionWithLastFetchedEpoch = 12;
     private const int FirstVersionWithTopicIds = 13;
+
+    /// <summary>
+    /// The longest wait of a fetch that omits a partition which is not paused. A partition that stays blocked thus
+    /// costs ten requests a second.
+    /// </summary>
+    private const int ShortWaitMsMax = 100;
 
     private readonly Dictionary<int, Task<List<FetchOutcome>>> _inFlightByBroker = [];
 
@@ -33,23 +39,32 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
     /// Sends a fetch to every broker without a request in flight, for the partitions that have buffer space.
     /// </summary>
     /// <returns>True if a partition has no usable leader or is backing off after an error.</returns>
-    public bool SendFetches(IEnumerable<PartitionState> assigned, CancellationToken closed)
+    public bool SendFetches(IReadOnlyCollection<PartitionState> assigned, CancellationToken closed)
     {
         var hasUnfetchablePartitions = false;
         var partitionsByBroker = new Dictionary<int, List<PartitionState>>();
         var metadata = cluster.Metadata;
+        var now = cluster.Platform.Time.GetTimestamp();
         foreach (var state in assigned)
         {
+            if (state.IsFetchInFlight)
+                continue;
             // A partition buffers two responses: the one that is being read, and a prefetched one.
             var isBufferFull = state.Prefetched is not null;
-            if (state.Position is null || state.Paused || state.IsFetchInFlight || isBufferFull)
+            if (state.Position is null || state.Paused || isBufferFull)
+            {
+                state.OmittedSince ??= now;
                 continue;
+            }
+
             if (SelectBroker(state, metadata) is not { } broker)
             {
+                state.OmittedSince ??= now;
                 hasUnfetchablePartitions = true;
                 continue;
             }
 
+            state.OmittedSince = null;
             if (_inFlightByBroker.ContainsKey(broker))
                 continue;
             if (partitionsByBroker.TryGetValue(broker, out var states))
@@ -62,10 +77,37 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
         {
             foreach (var state in states)
                 state.IsFetchInFlight = true;
-            _inFlightByBroker[broker] = Fetch(broker, states, metadata, closed);
+            // A broker exceeds the size limits only for the first partition with records, and stops at the limit of the
+            // response. The least recently served partitions therefore come first (KIP-74).
+            List<PartitionState> ordered = [.. states.OrderBy(state => state.ServedNumber)];
+            _inFlightByBroker[broker] = Fetch(broker, ordered, MaxWaitMs(broker, assigned, metadata), metadata, closed);
         }
 
         return hasUnfetchablePartitions;
+    }
+
+    /// <summary>Returns how long a broker may hold the next fetch if it has no records.</summary>
+    /// <remarks>
+    /// A partition that this fetch omits must wait for its response, for example a backlog whose buffer is full. The
+    /// fetch therefore waits no longer than that partition has been omitted. It returns before a steady reader has
+    /// emptied the second buffered response, and the waits double while a reader is stuck.
+    /// </remarks>
+    private int MaxWaitMs(int broker, IReadOnlyCollection<PartitionState> assigned, ClusterMetadata metadata)
+    {
+        double waitMs = options.FetchMaxWaitMs;
+        foreach (var state in assigned)
+        {
+            if (state.OmittedSince is not { } omittedSince)
+                continue;
+            var source = state.PreferredReplica?.Node ?? metadata.Partition(state.Partition)?.Leader;
+            if (source != broker)
+                continue;
+            waitMs = Math.Min(waitMs, cluster.Platform.Time.GetElapsedTime(omittedSince).TotalMilliseconds);
+            if (!state.Paused)
+                waitMs = Math.Min(waitMs, ShortWaitMsMax);
+        }
+
+        return (int)waitMs;
     }
 
     /// <summary>Returns the preferred read replica or the leader, or null if the partition must wait.</summary>
@@ -175,6 +217,7 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
     private async Task<List<FetchOutcome>> Fetch(
         int broker,
         List<PartitionState> states,
+        int maxWaitMs,
         ClusterMetadata metadata,
         CancellationToken closed
     )
@@ -189,9 +232,9 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
             var api = Apis.FetchOf(states.Select(state => metadata.Topic(state.Partition.Topic)!.Id));
             var version = connection.VersionOf(api);
             var startedAt = cluster.Platform.Time.GetTimestamp();
-            var timeoutMs = options.FetchMaxWaitMs + cluster.Options.RequestTimeoutMs;
+            var timeoutMs = maxWaitMs + cluster.Options.RequestTimeoutMs;
             var pooledResponse = await connection
-                .SendRequestPooled(api, BuildRequest(states, metadata, version), closed, timeoutMs)
+                .SendRequestPooled(api, BuildRequest(states, maxWaitMs, metadata, version), closed, timeoutMs)
                 .ConfigureAwait(false);
             var response = pooledResponse.Message;
             var latency = cluster.Platform.Time.GetElapsedTime(startedAt);
@@ -309,11 +352,16 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
             && current.LeaderEpoch > previous.LeaderEpoch;
     }
 
-    private FetchRequest BuildRequest(List<PartitionState> states, ClusterMetadata metadata, short version)
+    private FetchRequest BuildRequest(
+        List<PartitionState> states,
+        int maxWaitMs,
+        ClusterMetadata metadata,
+        short version
+    )
     {
         var request = new FetchRequest
         {
-            MaxWaitMs = options.FetchMaxWaitMs,
+            MaxWaitMs = maxWaitMs,
             MinBytes = options.FetchMinBytes,
             MaxBytes = options.FetchMaxBytes,
             IsolationLevel = (sbyte)options.IsolationLevel,
@@ -321,16 +369,13 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
             SessionEpoch = NoSessionEpoch,
             RackId = options.RackId,
         };
-        foreach (var topic in states.GroupBy(state => state.Partition.Topic))
+        // A topic may be listed several times, because grouping by topic would change the order.
+        foreach (var state in states)
         {
-            request.Topics.Add(
-                new FetchRequest.FetchTopic
-                {
-                    Topic = topic.Key,
-                    TopicId = metadata.Topic(topic.Key)!.Id,
-                    Partitions = [.. topic.Select(state => BuildFetchPartition(state, metadata, version))],
-                }
-            );
+            var topic = state.Partition.Topic;
+            if (request.Topics.Count == 0 || request.Topics[^1].Topic != topic)
+                request.Topics.Add(new FetchRequest.FetchTopic { Topic = topic, TopicId = metadata.Topic(topic)!.Id });
+            request.Topics[^1].Partitions.Add(BuildFetchPartition(state, metadata, version));
         }
 
         return request;

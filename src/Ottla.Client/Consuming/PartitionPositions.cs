@@ -1,5 +1,6 @@
 using Ottla.Client.Clusters;
 using Ottla.Client.Consuming.Groups;
+using Ottla.Network.Links;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 
@@ -9,6 +10,10 @@ namespace Ottla.Client.Consuming;
 /// Decides where a consumer reads a partition that is newly assigned, out of range, truncated or recreated. It shares
 /// the consumer's assignment, and is not thread-safe.
 /// </summary>
+/// <remarks>
+/// Positions are looked up in the background, with a request of its own for each leader, and each partition has its own
+/// backoff. A partition whose lookup fails or hangs therefore holds up no other.
+/// </remarks>
 internal sealed class PartitionPositions(
     Dictionary<TopicPartition, PartitionState> assigned,
     ConsumerOptions options,
@@ -18,45 +23,81 @@ internal sealed class PartitionPositions(
     TimeProvider time
 )
 {
-    /// <summary>
-    /// Finds a position for each partition that has none: from its requested start, else its committed offset, else
-    /// <c>auto.offset.reset</c>.
-    /// </summary>
-    public async Task InitializePositions(CancellationToken cancellation)
+    private readonly List<PositionLookup> _lookups = [];
+    private readonly RetryNotifier _retryNotifier = new(cluster.Options.Waiting, time);
+
+    /// <summary>The lookups whose results have not been collected yet.</summary>
+    public IEnumerable<Task> InFlight => _lookups.Select(lookup => lookup.Results);
+
+    public bool AreAllKnown => assigned.Values.All(state => state.Position is not null);
+
+    /// <summary>Applies the results of the lookups that have ended.</summary>
+    /// <returns>Whether one has failed with a retriable error, which stale metadata may explain.</returns>
+    /// <exception cref="BrokerException">A lookup has failed with another error.</exception>
+    public bool CollectLookups()
     {
-        var withoutPosition = assigned.Values.Where(s => s.Position is null).ToList();
-        if (withoutPosition.Count == 0)
-            return;
-        if (groupOffsets is not null)
-            await LoadCommittedOffsets(withoutPosition, cancellation).ConfigureAwait(false);
-        // ListOffsets also takes "earliest" and "latest" as special timestamps.
-        var timestamps = withoutPosition
-            .Where(s => s.Position is null)
-            .ToDictionary(s => s.Partition, s => (s.RequestedStart ?? InitialPosition(s.Partition)).Timestamp);
-        if (timestamps.Count == 0)
-            return;
-        var found = await OffsetFinder
-            .ListOffsets(cluster, timestamps, options.IsolationLevel, cancellation)
-            .ConfigureAwait(false);
-        // An error is thrown only after the loop, so that the other partitions get their positions.
+        if (_lookups.Count == 0)
+            return false;
         BrokerException? failure = null;
-        foreach (var (partition, offset) in found)
+        foreach (var lookup in _lookups.FindAll(lookup => lookup.Results.IsCompleted))
         {
-            // A negative offset without an error means that all records are older than the timestamp. The next call
-            // then looks up the end offset.
-            if (offset.Error != ErrorCode.None)
-                failure = new BrokerException(
-                    offset.Error,
-                    $"Cannot find the offset of {partition}: {offset.Error.ProtocolName()}"
-                );
-            else if (offset.Offset >= Offset.Zero)
-                assigned[partition].Position = offset.Offset;
-            else
-                assigned[partition].RequestedStart = StartAt.Latest;
+            _lookups.Remove(lookup);
+            foreach (var state in lookup.States.Where(state => state.Lookup == lookup.Results && IsAssigned(state)))
+            {
+                state.Lookup = null;
+                var found = lookup.ResultOf(state.Partition);
+                Apply(state, found, lookup.IsOfCommittedOffsets);
+                if (failure is null || failure.Code.IsRetriableInPoll())
+                    failure = found.Failure ?? failure;
+            }
         }
 
-        if (failure is not null)
+        if (failure is null)
+        {
+            if (AreAllKnown)
+                _retryNotifier.OnSuccess();
+            return false;
+        }
+
+        // An error is thrown only after the loop, so that the other partitions get their positions.
+        if (!failure.Code.IsRetriableInPoll())
             throw failure;
+        _retryNotifier.OnFailure(failure);
+        return true;
+    }
+
+    /// <summary>
+    /// Starts to find a position for each partition that has none: from its requested start, else its committed offset,
+    /// else <c>auto.offset.reset</c>.
+    /// </summary>
+    /// <exception cref="BrokerException">A partition has no committed offset, and there is no reset policy.</exception>
+    public void StartLookups(CancellationToken closed)
+    {
+        var due = assigned
+            .Values.Where(state => state is { Position: null, Lookup: null, LookupBackoff: not { Passed: false } })
+            .ToList();
+        if (due.Count == 0)
+            return;
+        var mayHaveCommitted = due.FindAll(state => state.RequestedStart is null && !state.HasNoCommittedOffset);
+        if (groupOffsets is not null && mayHaveCommitted.Count > 0)
+            Track(PositionLookup.OfCommittedOffsets(mayHaveCommitted, groupOffsets, closed));
+
+        var remaining = due.FindAll(state => state.Lookup is null);
+        foreach (var ofLeader in remaining.GroupBy(state => cluster.Metadata.Partition(state.Partition)?.Leader))
+        {
+            var timestamps = ofLeader.ToDictionary(
+                state => state.Partition,
+                state => (state.RequestedStart ?? InitialPosition(state.Partition)).Timestamp
+            );
+            Track(PositionLookup.OfTimestamps([.. ofLeader], timestamps, cluster, options.IsolationLevel, closed));
+        }
+    }
+
+    /// <summary>Applies <c>auto.offset.reset</c> to a partition whose position is not in its log.</summary>
+    public void HandleOutOfRange(PartitionState state, Offset fetchOffset)
+    {
+        state.Seek(PositionFromResetPolicy(state.Partition));
+        state.OutOfRangeOffset = fetchOffset;
     }
 
     /// <summary>
@@ -111,9 +152,14 @@ internal sealed class PartitionPositions(
             );
         state.Position = Offset.Min(fetchOffset, new Offset(divergingEpoch.EndOffset));
         state.Epoch = new LeaderEpoch(divergingEpoch.Epoch);
+        if (state.Position < fetchOffset)
+            cluster.Options.Waiting?.Invoke(
+                $"{state.Partition} was read up to offset {fetchOffset}, but its log was truncated, for example by an "
+                    + $"unclean election. The consumer continues at offset {state.Position}."
+            );
     }
 
-    public StartAt PositionFromResetPolicy(TopicPartition partition) =>
+    private StartAt PositionFromResetPolicy(TopicPartition partition) =>
         options.AutoOffsetReset switch
         {
             AutoOffsetReset.Earliest => StartAt.Earliest,
@@ -127,26 +173,55 @@ internal sealed class PartitionPositions(
             ),
         };
 
-    private async Task LoadCommittedOffsets(List<PartitionState> withoutPosition, CancellationToken cancellation)
-    {
-        var toLoad = withoutPosition.Where(s => s.RequestedStart is null && !s.HasNoCommittedOffset).ToList();
-        if (toLoad.Count == 0)
-            return;
-        var committed = await groupOffsets!
-            .FetchCommitted([.. toLoad.Select(s => s.Partition)], cancellation)
-            .ConfigureAwait(false);
-        foreach (var state in toLoad)
-        {
-            if (!committed.TryGetValue(state.Partition, out var commit))
-            {
-                state.HasNoCommittedOffset = true;
-                continue;
-            }
+    private bool IsAssigned(PartitionState state) => assigned.GetValueOrDefault(state.Partition) == state;
 
-            state.Position = commit.Offset;
-            state.Committed = commit.Offset;
-            state.Epoch = commit.LeaderEpoch;
+    private void Track(PositionLookup lookup)
+    {
+        _lookups.Add(lookup);
+        foreach (var state in lookup.States)
+            state.Lookup = lookup.Results;
+    }
+
+    private void Apply(PartitionState state, FoundPosition found, bool isCommittedOffset)
+    {
+        Invariant.That(state.Position is null);
+        if (found.Failure is not null)
+        {
+            if (found.Failure.Code.IsRetriableInPoll())
+                state.LookupBackoff = Deadline.In(time, MetadataRefresher.BackoffMs);
         }
+        else if (found.Offset is { } offset)
+        {
+            state.Position = offset;
+            state.Epoch = found.Epoch;
+            if (isCommittedOffset)
+                state.Committed = offset;
+            WarnAboutReset(state, offset);
+        }
+        else if (isCommittedOffset)
+        {
+            state.HasNoCommittedOffset = true;
+        }
+        else
+        {
+            // All records are older than the timestamp, so the next lookup is for the end offset.
+            state.RequestedStart = StartAt.Latest;
+        }
+    }
+
+    private void WarnAboutReset(PartitionState state, Offset position)
+    {
+        if (state.OutOfRangeOffset is not { } previous)
+            return;
+        state.OutOfRangeOffset = null;
+        var effect =
+            position > previous
+                ? $"It has skipped {position.Value - previous.Value} offset(s), which retention may have deleted."
+                : "It may read records again.";
+        cluster.Options.Waiting?.Invoke(
+            $"Offset {previous} of {state.Partition} is out of range, so the consumer continues at offset {position} "
+                + $"(auto.offset.reset). {effect}"
+        );
     }
 
     /// <summary>

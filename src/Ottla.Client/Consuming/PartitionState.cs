@@ -37,6 +37,21 @@ internal sealed class PartitionState(TopicPartition partition, StartAt? start)
     /// <summary>Whether the group is known to have no committed offset for the partition.</summary>
     public bool HasNoCommittedOffset { get; set; }
 
+    /// <summary>The request that looks up the position, or null. A seek makes its result obsolete.</summary>
+    public Task? Lookup { get; set; }
+
+    /// <summary>The end of the retry backoff after a failed lookup.</summary>
+    public Deadline? LookupBackoff { get; set; }
+
+    /// <summary>The position that was out of range, until the reset policy has replaced it.</summary>
+    public Offset? OutOfRangeOffset { get; set; }
+
+    /// <summary>Orders the partitions by when they last received records. It is 0 before the first records.</summary>
+    public long ServedNumber { get; set; }
+
+    /// <summary>The timestamp since which fetches have had to omit the partition, or null.</summary>
+    public long? OmittedSince { get; set; }
+
     public bool Paused { get; set; }
 
     /// <summary>The preferred read replica and its expiry (KIP-392), or null to fetch from the leader.</summary>
@@ -57,7 +72,7 @@ internal sealed class PartitionState(TopicPartition partition, StartAt? start)
     public LeaderEpoch LastFetchedEpoch =>
         Fetched is not null && Fetched.EndEpoch != LeaderEpoch.None ? Fetched.EndEpoch : Epoch;
 
-    /// <summary>The position last committed; no commit is sent for the same one again.</summary>
+    /// <summary>The offset of the last commit, unless it has failed. Automatic commits skip the same position.</summary>
     public Offset? Committed { get; set; }
 
     public Offset HighWatermark { get; set; } = Offset.None;
@@ -87,6 +102,8 @@ internal sealed class PartitionState(TopicPartition partition, StartAt? start)
     {
         (Position, Epoch) = (to.Offset, LeaderEpoch.None);
         RequestedStart = to;
+        Lookup = null;
+        OutOfRangeOffset = null;
         DropFetched();
     }
 

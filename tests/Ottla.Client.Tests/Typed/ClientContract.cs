@@ -17,29 +17,8 @@ public sealed class OttlaContractTests(OttlaCluster cluster) : ClientContract(cl
 public sealed class ApacheKafkaContractTests(ApacheKafka cluster) : ClientContract(cluster), IClassFixture<ApacheKafka>;
 
 /// <summary>What the typed client does on any cluster.</summary>
-public abstract class ClientContract(ITestCluster cluster) : IAsyncDisposable
+public abstract class ClientContract(ITestCluster cluster) : SharedClusterTests(cluster)
 {
-    private readonly CancellationTokenSource _timeout = new(4 * TestWait.Timeout);
-
-    protected KafkaClient Kafka =>
-        field ??= new(
-            new KafkaClientOptions
-            {
-                BootstrapServers = cluster.BootstrapServers,
-                Consumer =
-                {
-                    HeartbeatInterval = TimeSpan.FromMilliseconds(100),
-                    FetchMaxWait = TimeSpan.FromMilliseconds(20),
-                    AutoCommitInterval = TimeSpan.FromMilliseconds(200),
-                },
-                Properties = { ["retry.backoff.ms"] = "10" },
-            }
-        );
-
-    protected string Group { get; } = $"group-{Guid.NewGuid():N}";
-
-    protected CancellationToken Token => _timeout.Token;
-
     [Fact, Long]
     public async Task A_share_consumer_accepts_releases_and_rejects()
     {
@@ -158,6 +137,8 @@ public abstract class ClientContract(ITestCluster cluster) : IAsyncDisposable
     [InlineData("is cancelled inside", 2)]
     [InlineData("is cancelled after", 3)]
     [InlineData("commits and breaks", 3)]
+    [InlineData("commits its offset and breaks", 3)]
+    [InlineData("commits a later offset and breaks", 5)]
     [InlineData("closes", 2)]
     public async Task Only_finished_records_are_committed_when_the_loop(string ends, long committed)
     {
@@ -181,6 +162,10 @@ public abstract class ClientContract(ITestCluster cluster) : IAsyncDisposable
                     await consumer.CloseAsync();
                 if (ends == "commits and breaks")
                     await consumer.CommitAsync(record);
+                if (ends.EndsWith("offset and breaks", StringComparison.Ordinal))
+                    await consumer.CommitAsync(
+                        new Dictionary<KafkaPartition, long> { [record.TopicPartition] = committed }
+                    );
                 if (ends.EndsWith("breaks", StringComparison.Ordinal))
                     break;
             }
@@ -425,7 +410,7 @@ public abstract class ClientContract(ITestCluster cluster) : IAsyncDisposable
         var sent = 0;
         await producer.SendAsync(topic, 0, sent++, Token);
         await TestWait.Until(() => !seen.IsEmpty);
-        var killing = Task.Run(() => cluster.KillAndRestartLeader(topic));
+        var killing = Task.Run(() => Cluster.KillAndRestartLeader(topic));
         while (!killing.IsCompleted || sent < 100)
         {
             await producer.EnqueueAsync(topic, 0, sent++, Token);
@@ -445,28 +430,5 @@ public abstract class ClientContract(ITestCluster cluster) : IAsyncDisposable
             await foreach (var record in consumer.ConsumeAsync(topic, Token))
                 seen[record.Offset] = record.Value;
         }
-    }
-
-    public async ValueTask DisposeAsync()
-    {
-        await Kafka.DisposeAsync();
-        _timeout.Dispose();
-        GC.SuppressFinalize(this);
-    }
-
-    /// <summary>
-    /// Creates a topic and distributes the values round-robin over its partitions with a custom partitioner.
-    /// </summary>
-    protected async Task<string> Topic(int partitions, params string[] values)
-    {
-        var topic = $"topic-{Guid.NewGuid():N}";
-        await Kafka.Admin.CreateTopicAsync(topic, partitions, cancellationToken: Token);
-        await using var producer = Kafka.CreateProducer<int, string>(options =>
-            options.Partitioner = (message, count) => message.Key % count
-        );
-        foreach (var (index, value) in values.Index())
-            await producer.EnqueueAsync(new(topic, index, value) { HasKey = false }, Token);
-        await producer.FlushAsync(Token);
-        return topic;
     }
 }

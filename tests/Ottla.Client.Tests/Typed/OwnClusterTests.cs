@@ -6,6 +6,9 @@ namespace Ottla.Client.Tests.Typed;
 /// <summary>Gives each test a broker of its own, and a client whose log it can read.</summary>
 public abstract class OwnClusterTests : IAsyncLifetime
 {
+    /// <summary>Longer than any test may take, so that only the test ends such a delay.</summary>
+    protected static TimeSpan Forever => 10 * TestWait.Timeout;
+
     protected EmbeddedKafka Broker { get; private set; } = null!;
 
     protected KafkaClient Kafka { get; private set; } = null!;

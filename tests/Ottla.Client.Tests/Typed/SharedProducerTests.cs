@@ -6,9 +6,6 @@ namespace Ottla.Client.Tests.Typed;
 /// <summary>What a flush, a commit and a close promise while other callers use the same producer.</summary>
 public sealed class SharedProducerTests : OwnClusterTests
 {
-    /// <summary>Longer than any test may take, so that only the test ends such a delay.</summary>
-    private static readonly TimeSpan Forever = 10 * TestWait.Timeout;
-
     private static readonly KafkaMessage<string, string> WithoutKey = new("compacted", null, "refused");
 
     [Fact]

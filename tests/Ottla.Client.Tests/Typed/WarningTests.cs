@@ -19,6 +19,28 @@ public sealed class WarningTests : OwnClusterTests
         Assert.Equal(0, (await reading).Sum());
     }
 
+    [Theory]
+    [InlineData(KafkaOffsetReset.Earliest, 1, "continues at offset 3 (auto.offset.reset). It has skipped 2 offset(s)")]
+    [InlineData(KafkaOffsetReset.Latest, 1, "continues at offset 5 (auto.offset.reset). It has skipped 4 offset(s)")]
+    [InlineData(KafkaOffsetReset.Earliest, 9, "continues at offset 3 (auto.offset.reset). It may read records again")]
+    public async Task An_offset_reset_is_logged(KafkaOffsetReset reset, long committed, string effect)
+    {
+        var partition = new KafkaPartition("t", 0);
+        await Broker.CreateTopicAsync("t");
+        foreach (var value in Numbers(5))
+            await Broker.ProduceAsync("t", value);
+        await Kafka.Admin.DeleteRecordsAsync(partition, 3);
+        await Kafka.Admin.SetCommittedOffsetsAsync(
+            "g",
+            new Dictionary<KafkaPartition, long> { [partition] = committed }
+        );
+        var consumer = Kafka.CreateConsumer<string, string>("g", options => options.AutoOffsetReset = reset);
+        var reading = consumer.ConsumeAsync("t").CountAsync();
+        await Logs.WaitFor($"Offset {committed} of t-0 is out of range, so the consumer {effect}");
+        await consumer.CloseAsync();
+        await reading;
+    }
+
     [Fact]
     public void Settings_without_effect_are_logged_with_a_suggestion_and_defaults_are_not()
     {

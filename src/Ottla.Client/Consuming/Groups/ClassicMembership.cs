@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Ottla.Client.Clusters;
 using Ottla.Client.Connections;
 using Ottla.Network.Connections;
@@ -47,13 +48,22 @@ internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options
     private IReadOnlyDictionary<string, int> _partitionCountsAtJoin = new Dictionary<string, int>();
     private List<TopicPartition> _lastAssignment = [];
 
-    // The generation and member ID of the last assignment, which commits use. Unlike _generation and _memberId, they
-    // are kept when the membership is lost. The coordinator then rejects a late commit as stale. With generation -1, it
-    // could accept the commit as that of a consumer outside the group.
-    private int _assignmentGeneration = -1;
-    private string _assignmentMemberId = "";
+    /// <summary>
+    /// The generation and member ID of the last assignment, which commits use. Unlike <see cref="_generation"/> and
+    /// <see cref="_memberId"/>, they are kept when the membership is lost. The coordinator then rejects a late commit
+    /// as stale. With generation -1, it could accept the commit as that of a consumer outside the group.
+    /// </summary>
+    /// <remarks>The box lets a commit on another thread read both values together.</remarks>
+    private volatile StrongBox<MemberIdentity> _identity = new(
+        MemberIdentity.None with
+        {
+            InstanceId = options.GroupInstanceId,
+        }
+    );
 
-    public MemberIdentity Identity => new(_assignmentMemberId, _assignmentGeneration, options.GroupInstanceId);
+    public MemberIdentity Identity => _identity.Value;
+
+    public bool IsRejoining => _isJoining;
 
     public bool NeedsAssignment => _needsJoin;
 
@@ -117,8 +127,8 @@ internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options
                 .SendRequest(Apis.SyncGroup, syncRequest, cancellation, options.MaxPollIntervalMs + JoinSlackMs)
                 .ConfigureAwait(false);
             ThrowOnGroupError(synced.ErrorCode);
-            _assignmentMemberId = joined.MemberId;
-            _generation = _assignmentGeneration = joined.GenerationId;
+            _identity = new(new MemberIdentity(joined.MemberId, joined.GenerationId, options.GroupInstanceId));
+            _generation = joined.GenerationId;
 
             // The first successful join starts the heartbeat loop, which keeps running across rebalances.
             if (_heartbeatLoop.IsCompleted)
@@ -173,7 +183,7 @@ internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options
         var subscriber = new Subscriber(_memberId, options.GroupInstanceId, topics)
         {
             Owned = [.. owned],
-            Generation = _assignmentGeneration,
+            Generation = Identity.Generation,
         };
         while (true)
         {
@@ -230,7 +240,9 @@ internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options
             .Members.Select(m => EmbeddedProtocol.DecodeSubscription(m.MemberId, m.GroupInstanceId, m.Metadata))
             .ToList();
         var topics = members.SelectMany(m => m.Topics).Distinct().ToList();
-        var metadata = await cluster.Refresh(topics, options.AllowAutoCreateTopics, cancellation).ConfigureAwait(false);
+        // A name may come from a pattern, which must not recreate a deleted topic. A member that has subscribed to the
+        // name itself creates the topic with its own refresh.
+        var metadata = await cluster.Refresh(topics, autoCreate: false, cancellation).ConfigureAwait(false);
         var partitionCounts = topics
             .Select(metadata.Topic)
             .Where(topic => topic is not null)

@@ -58,6 +58,12 @@ internal sealed class ConsumerMembership : IMembership
     /// <summary>Whether the next heartbeat must have all fields, because the last one did not succeed.</summary>
     private bool _needsFullHeartbeat;
 
+    /// <summary>
+    /// Whether a heartbeat was sent since the member last left. The coordinator may have admitted the member even if no
+    /// response has arrived. Only the heartbeat loop uses it, until that is stopped.
+    /// </summary>
+    private bool _mayBeMember;
+
     // Whether the coordinator has received the current _subscribedTopics and _ownedPartitions.
     private bool _isSubscriptionSent;
     private bool _areOwnedPartitionsSent;
@@ -104,6 +110,8 @@ internal sealed class ConsumerMembership : IMembership
     }
 
     public bool UsesEagerRebalance => false;
+
+    public bool IsRejoining => false;
 
     public bool HasLostPartitions
     {
@@ -211,7 +219,7 @@ internal sealed class ConsumerMembership : IMembership
             {
                 // A pattern subscription has no topic names, so it requests all topics (null).
                 metadata = await _cluster
-                    .Refresh(Pattern is null ? _subscribedTopics : null, _options.AllowAutoCreateTopics, cancellation)
+                    .Refresh(Pattern is null ? _subscribedTopics : null, autoCreate: false, cancellation)
                     .ConfigureAwait(false);
             }
             catch (BrokerException)
@@ -266,6 +274,7 @@ internal sealed class ConsumerMembership : IMembership
         }
 
         var connection = await _coordinator.Connect(closed).ConfigureAwait(false);
+        _mayBeMember = true;
         var response = await connection.SendRequest(Apis.ConsumerGroupHeartbeat, request, closed).ConfigureAwait(false);
         BrokerException.ThrowIf(
             response.ErrorCode,
@@ -386,13 +395,8 @@ internal sealed class ConsumerMembership : IMembership
 
     private async Task SendLeave(CancellationToken cancellation)
     {
-        lock (_lock)
-        {
-            // The member has not joined, or has already left.
-            if (_memberEpoch == JoinEpoch)
-                return;
-        }
-
+        if (!_mayBeMember)
+            return;
         try
         {
             var connection = await _coordinator.Connect(cancellation).ConfigureAwait(false);
@@ -409,5 +413,7 @@ internal sealed class ConsumerMembership : IMembership
         {
             // The session timeout removes the member later.
         }
+
+        _mayBeMember = false;
     }
 }

@@ -1,4 +1,5 @@
 using Ottla.Client.Admin;
+using Ottla.Client.Clusters;
 using Ottla.Client.Connections;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
@@ -34,6 +35,14 @@ internal sealed class GroupOffsets(CoordinatorLocator coordinator, string groupI
     /// <summary>Tagged fields for each commit.</summary>
     public List<UnknownTag>? CommitTags { get; init; }
 
+    public ConnectionPurpose Purpose { get; init; } = ConnectionPurpose.Coordination;
+
+    public BrokerException UnstableOffsetsError() =>
+        new(
+            ErrorCode.UnstableOffsetCommit,
+            $"The offsets of group {groupId} are not stable yet: a transaction or a commit is in progress"
+        );
+
     /// <summary>Commits offsets with one OffsetCommit request.</summary>
     /// <param name="topicIdOf">
     /// Returns the topic ID for which a partition's offset is valid, or null. If all topics have one, a broker that
@@ -50,7 +59,7 @@ internal sealed class GroupOffsets(CoordinatorLocator coordinator, string groupI
     {
         if (offsets.Count == 0)
             return;
-        var connection = await coordinator.Connect(cancellation).ConfigureAwait(false);
+        var connection = await coordinator.Connect(Purpose, cancellation).ConfigureAwait(false);
         var request = new OffsetCommitRequest
         {
             GroupId = groupId,
@@ -96,7 +105,7 @@ internal sealed class GroupOffsets(CoordinatorLocator coordinator, string groupI
         OffsetDetails? details = null
     )
     {
-        var connection = await coordinator.Connect(cancellation).ConfigureAwait(false);
+        var connection = await coordinator.Connect(Purpose, cancellation).ConfigureAwait(false);
         var version = connection.VersionOf(Apis.OffsetFetch);
         var usesGroupList = version >= FirstVersionWithGroups;
         var request = BuildFetchRequest(partitions, usesGroupList);
@@ -234,10 +243,7 @@ internal sealed class GroupOffsets(CoordinatorLocator coordinator, string groupI
     {
         coordinator.InvalidateOnError(error);
         if (error == ErrorCode.UnstableOffsetCommit)
-            throw new BrokerException(
-                error,
-                $"The offsets of group {groupId} are not stable yet: a transaction or a commit is in progress"
-            );
+            throw UnstableOffsetsError();
         BrokerException.ThrowIf(error);
     }
 }

@@ -9,7 +9,7 @@ namespace Ottla.Client.Consuming.Groups;
 /// </remarks>
 internal interface IMembership : IDisposable
 {
-    /// <summary>The identity with which offsets are committed.</summary>
+    /// <summary>The identity with which offsets are committed. Any thread may read it.</summary>
     /// <remarks>
     /// After <see cref="HasLostPartitions"/>, it remains the expired identity until the consumer has dropped its
     /// partitions. The coordinator would accept their offsets from a rejoined member or a non-member, which would
@@ -31,6 +31,9 @@ internal interface IMembership : IDisposable
     /// committed.
     /// </summary>
     bool HasLostPartitions { get; }
+
+    /// <summary>Whether a join is in progress that gives the member a new generation if it succeeds.</summary>
+    bool IsRejoining { get; }
 
     /// <summary>Completes when the membership or assignment changes, to wake a poll that waits for records.</summary>
     Task Changed { get; }

@@ -8,82 +8,55 @@ namespace Ottla.Client;
 /// Commits the records that the application has finished. The caller must hold exclusive access from
 /// <see cref="ConsumerState.EnterExclusive"/>.
 /// </summary>
-internal sealed class AutoCommitter(ConsumerState state, ConsumerOptions options, ILogger log)
+/// <remarks>
+/// Periodic commits run in the background, so that a slow coordinator does not stop the consume loop. The underlying
+/// consumer sends all commits in their order.
+/// </remarks>
+internal sealed class AutoCommitter(ConsumerState state, ConsumerOptions options, TimeProvider time, ILogger log)
 {
-    private const int StaleEpochRetries = 10;
+    private readonly AutoCommitTimer _timer = new(options, time);
 
-    private static readonly TimeSpan StaleEpochBackoff = TimeSpan.FromMilliseconds(100);
-
+    /// <summary>The offsets of the automatic commits that have succeeded, or are in flight.</summary>
     private readonly Dictionary<TopicPartition, Offset> _lastCommittedOffsets = [];
-    private long _intervalStartedAt = TimeProvider.System.GetTimestamp();
+
+    /// <summary>The last periodic commit, until its result is collected. The result is its failure, or null.</summary>
+    private Task<BrokerException?>? _periodicCommit;
 
     /// <summary>
-    /// Commits once the interval has passed. An authorization error is thrown. After any other error, the next interval
-    /// retries.
+    /// Starts a commit once the interval has passed and no commit is in flight. An authorization error of the previous
+    /// one is thrown. After any other error, the next interval retries.
     /// </summary>
-    public async Task CommitIfDue(CancellationToken cancellationToken)
+    public void CommitIfDue()
     {
-        if (TimeProvider.System.GetElapsedTime(_intervalStartedAt).TotalMilliseconds < options.AutoCommitIntervalMs)
+        if (_periodicCommit is { IsCompleted: false } || state.Consumer.HasCommitInFlight)
             return;
-        _intervalStartedAt = TimeProvider.System.GetTimestamp();
-        var failure = await TryCommitPositions(withRetries: false, cancellationToken).ConfigureAwait(false);
+        var failure = TakePeriodicCommit()?.GetAwaiter().GetResult();
+        if (failure is not null)
+            _lastCommittedOffsets.Clear();
         if (failure?.Code is ErrorCode.GroupAuthorizationFailed or ErrorCode.TopicAuthorizationFailed)
             throw failure;
+        if (!_timer.TryBeginCommit())
+            return;
+        if (state.IsAssignedManually && _timer.TryBeginRenewal())
+            _lastCommittedOffsets.Clear();
+        if (TakeChangedPositions() is { Count: > 0 } positions)
+            _periodicCommit = FailureOf(state.Consumer.StartBackgroundCommit(positions), logsTimeout: false);
     }
 
-    /// <summary>Commits the positions that have changed.</summary>
+    /// <summary>Commits the positions that are not known to be committed, behind any commit in flight.</summary>
     /// <returns>The failure, or null if the commit has succeeded or was not needed.</returns>
     public async Task<BrokerException?> TryCommitPositions(bool withRetries, CancellationToken cancellationToken)
     {
-        if (!options.AutoCommit || options.GroupId is null || state.Consumer.HasLostPartitions)
+        var periodic = TakePeriodicCommit();
+        if (periodic is { IsCompletedSuccessfully: false } || periodic?.Result is not null)
+            _lastCommittedOffsets.Clear();
+        if (TakeChangedPositions() is not { Count: > 0 } positions)
             return null;
-        var changedPositions = state
-            .CollectPositions()
-            .Where(position => _lastCommittedOffsets.GetValueOrDefault(position.Key, Offset.None) != position.Value)
-            .ToDictionary();
-        if (changedPositions.Count == 0)
-            return null;
-        try
-        {
-            var commit = withRetries
-                ? CommitWithRetries(changedPositions, cancellationToken)
-                : state.Consumer.CommitOnce(changedPositions, cancellationToken);
-            await commit.ConfigureAwait(false);
-            foreach (var (partition, offset) in changedPositions)
-                _lastCommittedOffsets[partition] = offset;
-            return null;
-        }
-        catch (Exception failed) when (failed is BrokerException or OperationCanceledException)
-        {
-            var failure =
-                failed as BrokerException
-                ?? new BrokerException(ErrorCode.RequestTimedOut, "The offset commit did not complete in time.");
-            // A single attempt that was only cancelled is not logged.
-            if (withRetries || failed is BrokerException)
-                ClientLog.CommitFailed(log, options.GroupId, failure.Message);
-            return failure;
-        }
-    }
-
-    /// <summary>
-    /// Commits with retries. STALE_MEMBER_EPOCH is retried too, because a heartbeat in flight may have raised the
-    /// member epoch (KIP-848).
-    /// </summary>
-    /// <exception cref="BrokerException">The commit was rejected or timed out.</exception>
-    public async Task CommitWithRetries(Dictionary<TopicPartition, Offset> offsets, CancellationToken cancellationToken)
-    {
-        for (var retries = 0; ; retries++)
-        {
-            try
-            {
-                await state.Consumer.Commit(offsets, cancellationToken).ConfigureAwait(false);
-                return;
-            }
-            catch (BrokerException stale) when (stale.Code == ErrorCode.StaleMemberEpoch && retries < StaleEpochRetries)
-            {
-                await Task.Delay(StaleEpochBackoff, TimeProvider.System, cancellationToken).ConfigureAwait(false);
-            }
-        }
+        var commit = state.Consumer.StartCommit(positions, withRetries, cancellationToken);
+        var failure = await FailureOf(commit, logsTimeout: withRetries).ConfigureAwait(false);
+        if (failure is not null)
+            _lastCommittedOffsets.Clear();
+        return failure;
     }
 
     /// <summary>
@@ -93,5 +66,47 @@ internal sealed class AutoCommitter(ConsumerState state, ConsumerOptions options
     {
         foreach (var partition in partitions)
             _lastCommittedOffsets.Remove(partition);
+    }
+
+    private Task<BrokerException?>? TakePeriodicCommit()
+    {
+        var commit = _periodicCommit;
+        _periodicCommit = null;
+        return commit;
+    }
+
+    /// <summary>Returns the positions to commit, and counts them as committed.</summary>
+    private Dictionary<TopicPartition, Offset> TakeChangedPositions()
+    {
+        if (!_timer.IsEnabled || state.Consumer.HasLostPartitions)
+            return [];
+        var changed = state
+            .CollectPositionsToCommit()
+            .Where(position => _lastCommittedOffsets.GetValueOrDefault(position.Key, Offset.None) != position.Value)
+            .ToDictionary();
+        foreach (var (partition, offset) in changed)
+            _lastCommittedOffsets[partition] = offset;
+        return changed;
+    }
+
+    /// <summary>Waits for a commit, and logs its failure. It uses no state, so it needs no exclusive access.</summary>
+    /// <param name="logsTimeout">False for a single attempt, which a later commit repeats if it is cancelled.</param>
+    private async Task<BrokerException?> FailureOf(Task commit, bool logsTimeout)
+    {
+        try
+        {
+            await commit.ConfigureAwait(false);
+            return null;
+        }
+        catch (Exception failed)
+            when (failed is BrokerException or OperationCanceledException or ObjectDisposedException)
+        {
+            var failure =
+                failed as BrokerException
+                ?? new BrokerException(ErrorCode.RequestTimedOut, "The offset commit did not complete in time.");
+            if (logsTimeout || failed is BrokerException)
+                ClientLog.CommitFailed(log, options.GroupId, failure.Message);
+            return failure;
+        }
     }
 }

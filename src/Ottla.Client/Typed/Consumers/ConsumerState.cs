@@ -55,6 +55,8 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
     /// </summary>
     public ParallelHandlers? ParallelHandlers { get; private set; }
 
+    public CommitsAhead CommitsAhead { get; private set; } = new();
+
     /// <summary>How many partitions have started over because their topic was created again.</summary>
     public int RecreatedPartitionCount { get; private set; }
 
@@ -181,7 +183,7 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
     public void OnTopicRecreated(TopicPartition partition)
     {
         lock (_lock)
-            DropRecordsOf([partition]);
+            ForgetProgress([partition]);
         RecreatedPartitionCount++;
     }
 
@@ -199,14 +201,16 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
     }
 
     /// <summary>
-    /// Finishes the records of the current batch that precede the offsets of an explicit commit. Otherwise the next
-    /// automatic commit would move the committed offsets back to those records.
+    /// Finishes the current record, or the records of the current batch, that precede the offsets of an explicit
+    /// commit. Otherwise the end of the loop would deliver them again.
     /// </summary>
-    public void FinishBatchBefore(Dictionary<TopicPartition, Offset> offsets)
+    public void FinishHeldRecordsBefore(Dictionary<TopicPartition, Offset> offsets)
     {
         lock (_lock)
         {
-            var covered = _currentBatch.Where(record =>
+            // With parallel handlers, the current record is one that the application has not received yet.
+            var held = _currentRecord is { } current && ParallelHandlers is null ? [current] : _currentBatch;
+            var covered = held.Where(record =>
                 record.Offset < offsets.GetValueOrDefault(PartitionOf(record), Offset.None)
             );
             var finished = new HashSet<ConsumedRecord>(covered, ReferenceEqualityComparer.Instance);
@@ -258,6 +262,14 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
         return positions;
     }
 
+    /// <summary>Calls <see cref="CollectPositions"/>, and omits those that would undo an explicit commit.</summary>
+    public Dictionary<TopicPartition, Offset> CollectPositionsToCommit()
+    {
+        var positions = CollectPositions();
+        CommitsAhead.ExcludeFrom(positions);
+        return positions;
+    }
+
     /// <summary>Calls <see cref="CollectPositions"/> with exclusive access.</summary>
     public async Task<Dictionary<TopicPartition, Offset>> CollectPositionsExclusively(
         CancellationToken cancellationToken
@@ -298,14 +310,8 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
             Assignment = partitions.ConvertAll(KafkaPartition.From);
             RunOrDefer(() =>
             {
-                var positions = CollectPositions();
-                DropAll();
-                // A partition that stays assigned continues at its first unfinished record.
-                var starts = partitions.ToDictionary(
-                    partition => partition,
-                    StartAt? (partition) => positions.TryGetValue(partition, out var kept) ? StartAt.At(kept) : null
-                );
-                Consumer.Assign(starts);
+                ForgetProgress([.. Consumer.Assignment.Except(partitions)]);
+                Consumer.Reassign(partitions);
                 ApplyPauses();
             });
         }
@@ -355,7 +361,7 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
         lock (_lock)
         {
             var revokedSet = revoked.ToHashSet();
-            DropRecordsOf(revokedSet);
+            ForgetProgress(revokedSet);
             Assignment = [.. Consumer.Assignment.Except(revokedSet).Select(KafkaPartition.From)];
             ApplyPauses();
         }
@@ -368,7 +374,9 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
     {
         lock (_lock)
         {
-            DropAll();
+            _unfinishedRecords.Clear();
+            ParallelHandlers?.Drop(ParallelHandlers.Partitions());
+            CommitsAhead = new();
             _deferredChanges.Clear();
             _subscribedTopicFilter = null;
             IsAssignedManually = false;
@@ -409,7 +417,7 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
     {
         if (!Consumer.Assignment.Contains(partition))
             return;
-        DropRecordsOf([partition]);
+        ForgetProgress([partition]);
         Consumer.Seek(partition, start);
     }
 
@@ -451,10 +459,11 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
         ParallelHandlers?.Drop(partitions);
     }
 
-    private void DropAll()
+    /// <summary>Forgets all progress in partitions that are given up or continue elsewhere.</summary>
+    private void ForgetProgress(HashSet<TopicPartition> partitions)
     {
-        _unfinishedRecords.Clear();
-        ParallelHandlers?.Drop(ParallelHandlers.Partitions());
+        DropRecordsOf(partitions);
+        CommitsAhead.Remove(partitions);
     }
 
     private List<ConsumedRecord> RemoveUnfinishedWhere(Func<ConsumedRecord, bool> isRemoved)

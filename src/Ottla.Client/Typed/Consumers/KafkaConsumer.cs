@@ -86,7 +86,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
             }
         );
         _loops = new ConsumeLoops<TKey, TValue>(this, _state, decoder, context.Options.ClientId, _groupId);
-        _committer = new AutoCommitter(_state, consumerOptions, context.Log);
+        _committer = new AutoCommitter(_state, consumerOptions, TimeProvider.System, context.Log);
         // Even while records are queued, poll often enough for automatic commits and well within max.poll.interval.ms.
         var pollIntervalMs = Math.Min(
             ConsumerLifetime.PollTimeoutMs,
@@ -207,7 +207,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
     public void SeekToEnd(KafkaPartition partition) => _state.Seek(partition, StartAt.Latest);
 
     public Task CommitAsync(CancellationToken cancellationToken = default) =>
-        Commit(_state.CollectPositions, cancellationToken);
+        Commit(_state.CollectPositionsToCommit, cancellationToken);
 
     public Task CommitAsync(KafkaRecord<TKey, TValue> record, CancellationToken cancellationToken = default)
     {
@@ -226,7 +226,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
     )
     {
         var protocolOffsets = KafkaPartition.ToProtocol(offsets);
-        _state.FinishBatchBefore(protocolOffsets);
+        _state.FinishHeldRecordsBefore(protocolOffsets);
         return Commit(() => protocolOffsets, cancellationToken);
     }
 
@@ -389,7 +389,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
     }
 
     /// <summary>
-    /// Commits if that is due, and then polls for records. If at least <paramref name="minBufferedRecords"/> records
+    /// Starts a commit if one is due, and polls for records. If at least <paramref name="minBufferedRecords"/> records
     /// are already queued, it fetches none and only keeps the consumer in its group.
     /// </summary>
     private async Task PollOnce(int minBufferedRecords, int timeoutMs, CancellationToken stop)
@@ -402,7 +402,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
             _exclusiveOperationToken = stop;
             // The parallel handlers, if any, decide for which partitions they can take more records.
             _state.Consumer.Backpressure = _state.ParallelHandlers;
-            await _committer.CommitIfDue(stop).ConfigureAwait(false);
+            _committer.CommitIfDue();
             if (_state.UnfinishedCount >= minBufferedRecords)
                 await _state.Consumer.KeepAlive(stop).ConfigureAwait(false);
             else
@@ -446,18 +446,32 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
         using var cancellation = _isClosingUnderlyingConsumer
             ? CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _exclusiveOperationToken)
             : _lifetime.LinkWithClosing(cancellationToken);
+        Dictionary<TopicPartition, Offset> offsets;
+        Task commit;
         await _state.EnterExclusive(cancellation.Token).ConfigureAwait(false);
         try
         {
-            var offsets = getOffsets();
+            offsets = getOffsets();
             // This commit replaces the last automatic one, so the next automatic commit must not be skipped as
             // unchanged.
             _committer.ForgetCommittedOffsets(offsets.Keys);
-            await _committer.CommitWithRetries(offsets, cancellation.Token).ConfigureAwait(false);
+            _state.CommitsAhead.Add(offsets, _state.CollectPositions());
+            commit = _state.Consumer.StartCommit(offsets, withRetries: true, cancellation.Token);
         }
         finally
         {
             _state.ExitExclusive();
+        }
+
+        // Wait without exclusive access, so that a commit from another thread does not stop the consume loop.
+        try
+        {
+            await commit.ConfigureAwait(false);
+        }
+        catch (BrokerException)
+        {
+            _state.CommitsAhead.Remove(offsets.Keys);
+            throw;
         }
     }
 
