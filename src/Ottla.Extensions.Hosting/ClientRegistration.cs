@@ -103,7 +103,7 @@ internal sealed class ClientRegistration
     /// </summary>
     private static ShutdownBudget CreateShutdownBudget(IServiceProvider provider)
     {
-        var budget = new ShutdownBudget(TimeProvider.System);
+        var budget = new ShutdownBudget(provider.GetRequiredService<ClientPlatform>().Time);
         provider.GetService<IHostApplicationLifetime>()?.ApplicationStopping.Register(budget.Begin);
         return budget;
     }
@@ -114,6 +114,7 @@ internal sealed class ClientRegistration
         services.TryAddEnumerable(
             ServiceDescriptor.Singleton<IValidateOptions<KafkaClientOptions>, OptionsValidator>()
         );
+        services.TryAddSingleton(ClientPlatform.System);
         services.TryAddSingleton(CreateShutdownBudget);
         services.TryAddKeyedSingleton(_key, (provider, _) => CreateClient(provider));
         services.TryAddKeyedSingleton<IKafkaClient>(_key, (provider, _) =>
@@ -133,7 +134,8 @@ internal sealed class ClientRegistration
         return new KafkaClient(
             options,
             provider.GetService<ILoggerFactory>(),
-            provider.GetRequiredService<ShutdownBudget>()
+            provider.GetRequiredService<ShutdownBudget>(),
+            provider.GetRequiredService<ClientPlatform>()
         );
     }
 

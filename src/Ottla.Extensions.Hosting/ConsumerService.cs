@@ -31,6 +31,7 @@ internal sealed class ConsumerService<TKey, TValue>(IServiceProvider services, H
     /// <summary>Collects the errors that have stopped consumers, for the health check.</summary>
     private readonly ConsumerFailures _failures = services.GetClientService<ConsumerFailures>(handler.ClientKey);
     private readonly IHostApplicationLifetime? _lifetime = services.GetService<IHostApplicationLifetime>();
+    private readonly TimeProvider _clientTime = services.GetRequiredService<ClientPlatform>().Time;
     private readonly KafkaHandlerOptions<TKey, TValue> _options = handler.Options;
     private readonly List<Member> _members = [];
     private FailedRecordWriter? _failedRecordWriter;
@@ -135,7 +136,7 @@ internal sealed class ConsumerService<TKey, TValue>(IServiceProvider services, H
         // A retry uses the records that are being handled to detect that a rebalance has revoked them. Share consumers
         // and custom consumer types do not track them, so the value is null there.
         var recordsInProgress = (member.Consumer as KafkaConsumer<TKey, TValue>)?.Current;
-        var time = services.GetService<TimeProvider>() ?? TimeProvider.System;
+        var time = services.GetService<TimeProvider>() ?? _clientTime;
         var retryWaiter = new RetryWaiter<TKey, TValue>(recordsInProgress, time, stopping);
         return new(services, handler, _failedRecordWriter, retryWaiter, _log, stopping, _handlerCancellation.Token);
     }
@@ -209,7 +210,8 @@ internal sealed class ConsumerService<TKey, TValue>(IServiceProvider services, H
                     GroupInstanceId = effective.GroupInstanceId is { } id ? $"{id}-retry" : null,
                 };
         });
-        return new Member(consumer, new RetryTopicReader<TKey, TValue>(consumer, handler).Run, consumer.CloseAsync);
+        var reader = new RetryTopicReader<TKey, TValue>(consumer, handler, _clientTime);
+        return new Member(consumer, reader.Run, consumer.CloseAsync);
     }
 
     private Member CreateQueueWorker(IKafkaClient client)

@@ -8,7 +8,8 @@ namespace Ottla.Extensions.Hosting;
 /// </remarks>
 internal sealed class RetryTopicReader<TKey, TValue>(
     IKafkaConsumer<TKey, TValue> consumer,
-    HostedHandler<TKey, TValue> handler
+    HostedHandler<TKey, TValue> handler,
+    TimeProvider time
 )
 {
     /// <summary>
@@ -26,7 +27,7 @@ internal sealed class RetryTopicReader<TKey, TValue>(
             if (record.Headers[DeadLetterHeaders.Group] is { } group && group != handler.GroupId)
                 continue;
             var partition = record.TopicPartition;
-            var age = DateTimeOffset.UtcNow - record.Timestamp;
+            var age = time.GetUtcNow() - record.Timestamp;
             var wait = delays[record.Topic] - (age > TimeSpan.Zero ? age : TimeSpan.Zero);
             var hasWaitedAlready = _delayedOffsets.GetValueOrDefault(partition, -1) == record.Offset;
             var isDue = wait <= TimeSpan.Zero || hasWaitedAlready;
@@ -47,7 +48,7 @@ internal sealed class RetryTopicReader<TKey, TValue>(
     {
         try
         {
-            await Task.Delay(wait, stopping).ConfigureAwait(false);
+            await Task.Delay(wait, time, stopping).ConfigureAwait(false);
             consumer.Resume(partition);
         }
         catch (Exception ended) when (ended is OperationCanceledException or ObjectDisposedException)

@@ -40,7 +40,7 @@ internal sealed class ShareGroupStartupWaiter
         CancellationToken cancellationToken
     )
     {
-        using var limit = ClientContext.CreateTimeoutSource(_hasTimedOut ? TimeSpan.Zero : Timeout, cancellationToken);
+        using var limit = new TimeoutSource(_hasTimedOut ? TimeSpan.Zero : Timeout, client.Time, cancellationToken);
         using var admin = client.CreateAdminClient();
         try
         {

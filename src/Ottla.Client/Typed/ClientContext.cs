@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Ottla.Network;
 using Ottla.Runtime.Network;
-using Ottla.Runtime.Platform;
 
 namespace Ottla.Client;
 
@@ -29,6 +28,10 @@ internal sealed record ClientContext(
     /// </summary>
     public required ShutdownBudget Shutdown { get; init; }
 
+    public required ClientPlatform Platform { get; init; }
+
+    public TimeProvider Time => Platform.Time;
+
     public TimeSpan CloseTimeLeft => Shutdown.RemainingOf(CloseTimeout);
 
     /// <summary>
@@ -37,13 +40,8 @@ internal sealed record ClientContext(
     /// </summary>
     public TimeSpan LoopCommitTimeLeft => Shutdown.RemainingOf(LoopCommitTimeout);
 
-    public NetworkPlatform NewPlatform() => new(Transport, TimeProvider.System, Machine.NewRandom());
+    public NetworkPlatform NewPlatform() => new(Transport, Time, Platform.NewRandom());
 
-    /// <summary>A source that is cancelled after a timeout or with a token.</summary>
-    public static CancellationTokenSource CreateTimeoutSource(TimeSpan timeout, CancellationToken cancellationToken)
-    {
-        var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(timeout);
-        return limit;
-    }
+    public TimeoutSource CreateTimeoutSource(TimeSpan timeout, CancellationToken cancellationToken) =>
+        new(timeout, Time, cancellationToken);
 }

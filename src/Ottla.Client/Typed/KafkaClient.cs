@@ -18,8 +18,8 @@ public sealed class KafkaClient : IKafkaClient, IDisposable
 {
     private readonly Lock _lock = new();
 
-    /// <summary>Uses .NET's asynchronous sockets instead of polling threads of its own.</summary>
-    private readonly OsTransport _transport = new(polls: false);
+    /// <summary>Uses .NET's asynchronous sockets instead of polling threads. Null if the platform has a transport.</summary>
+    private readonly OsTransport? _ownTransport;
 
     /// <summary>The open producers and consumers. The value is true for a producer.</summary>
     private readonly Dictionary<IAsyncDisposable, bool> _isProducerByOpenClient = [];
@@ -43,12 +43,17 @@ public sealed class KafkaClient : IKafkaClient, IDisposable
     /// <summary>Creates a client. Later changes to the options have no effect.</summary>
     /// <exception cref="Settings.SettingException">An option is invalid.</exception>
     public KafkaClient(KafkaClientOptions options, ILoggerFactory? loggerFactory = null)
-        : this(options, loggerFactory, new ShutdownBudget(TimeProvider.System)) { }
+        : this(options, loggerFactory, new ShutdownBudget(TimeProvider.System), ClientPlatform.System) { }
 
     /// <param name="shutdown">
     /// Lets all clients of an application host share one close timeout when the host stops.
     /// </param>
-    internal KafkaClient(KafkaClientOptions options, ILoggerFactory? loggerFactory, ShutdownBudget shutdown)
+    internal KafkaClient(
+        KafkaClientOptions options,
+        ILoggerFactory? loggerFactory,
+        ShutdownBudget shutdown,
+        ClientPlatform platform
+    )
     {
         ArgumentNullException.ThrowIfNull(options);
         var clientOptions = options.ToClientOptions();
@@ -59,9 +64,17 @@ public sealed class KafkaClient : IKafkaClient, IDisposable
         _producerDefaults = options.Producer.CopyTo(new KafkaProducerOptions());
         _consumerDefaults = options.Consumer.CopyTo(new KafkaConsumerOptions());
         _properties = new Dictionary<string, string>(options.Properties);
-        _context = new ClientContext(clientOptions, _transport, log, options.CloseTimeout, Unregister)
+        _ownTransport = platform.Transport is null ? new OsTransport(polls: false) : null;
+        _context = new ClientContext(
+            clientOptions,
+            platform.Transport ?? _ownTransport!,
+            log,
+            options.CloseTimeout,
+            Unregister
+        )
         {
             Shutdown = shutdown,
+            Platform = platform,
         };
         // If the application registers this client for dependency injection more than once, with different bootstrap
         // servers, ReplacedServers has the earlier ones. All of them must belong to one cluster.
@@ -79,6 +92,8 @@ public sealed class KafkaClient : IKafkaClient, IDisposable
 
     /// <inheritdoc/>
     public IKafkaAdmin Admin { get; }
+
+    internal TimeProvider Time => _context.Time;
 
     /// <inheritdoc/>
     public IKafkaProducer<TKey, TValue> CreateProducer<TKey, TValue>(
@@ -150,7 +165,7 @@ public sealed class KafkaClient : IKafkaClient, IDisposable
         await producers.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _tokenRenewal?.Dispose();
         _admin.Dispose();
-        _transport.Dispose();
+        _ownTransport?.Dispose();
         // Rethrow the failures that were suppressed above, now that everything is closed.
         await Task.WhenAll(producers, consumers).ConfigureAwait(false);
     }

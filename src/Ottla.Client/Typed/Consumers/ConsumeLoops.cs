@@ -25,12 +25,13 @@ internal sealed class ConsumeLoops<TKey, TValue>(
     IConsumerPoller poller,
     ConsumerState state,
     RecordDecoder<TKey, TValue> decoder,
+    TimeProvider time,
     string clientId,
     string? groupId
 )
 {
     /// <summary>Keeps the consumer in its group while a current record waits for a deserializer or a retry.</summary>
-    public CurrentRecords Current { get; } = new(poller, state);
+    public CurrentRecords Current { get; } = new(poller, state, time);
 
     public async IAsyncEnumerable<KafkaRecord<TKey, TValue>> ReadRecords(
         [EnumeratorCancellation] CancellationToken cancellationToken
@@ -190,12 +191,12 @@ internal sealed class ConsumeLoops<TKey, TValue>(
     )
     {
         using var stop = poller.BeginLoop(cancellationToken);
-        using var handlerCancellation = new CancellationTokenSource();
+        using var handlerCancellation = new CancellationTokenSource(Timeout.InfiniteTimeSpan, time);
         // When the loop stops, running handlers get the drain timeout before their own token is cancelled.
         using var cancelHandlersOnStop = stop.Token.Register(() =>
             handlerCancellation.CancelAfter(options.DrainTimeout)
         );
-        var handlers = new ParallelHandlers(options);
+        var handlers = new ParallelHandlers(options, time);
         using var drainHandlersOnStop = stop.Token.Register(handlers.BeginStop);
         state.BeginParallel(handlers);
         try
@@ -333,7 +334,7 @@ internal sealed class ConsumeLoops<TKey, TValue>(
             if (countBeforePoll == 0)
                 batchDeadline = null;
             else
-                batchDeadline ??= Deadline.In(TimeProvider.System, maxWaitMs);
+                batchDeadline ??= Deadline.In(time, maxWaitMs);
 
             var timeoutMs = Math.Min(PollTimeoutMs, batchDeadline?.LeftMs ?? PollTimeoutMs);
             if (!await poller.TryPoll(maxSize, timeoutMs, stop).ConfigureAwait(false))

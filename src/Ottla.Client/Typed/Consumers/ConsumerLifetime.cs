@@ -25,6 +25,8 @@ internal sealed class ConsumerLifetime
 
     public bool IsClosing => Volatile.Read(ref _isClosing) != 0;
 
+    public CancellationToken Closing => _closing.Token;
+
     /// <summary>
     /// Marks the consume loop as running, or throws if one already is. Returns a source that is cancelled with the
     /// token or when the consumer closes.

@@ -18,7 +18,7 @@ namespace Ottla.Client;
 /// may be called from the loop or from a handler in either mode.
 /// </para>
 /// </remarks>
-internal sealed class CurrentRecords(IConsumerPoller poller, ConsumerState state)
+internal sealed class CurrentRecords(IConsumerPoller poller, ConsumerState state, TimeProvider time)
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(ConsumerLifetime.PollTimeoutMs);
 
@@ -66,7 +66,7 @@ internal sealed class CurrentRecords(IConsumerPoller poller, ConsumerState state
                 await poller.KeepAliveIfDue(stop).ConfigureAwait(false);
             if (task.IsCompleted || !isNeeded())
                 return;
-            await task.WaitAsync(CheckInterval, CancellationToken.None)
+            await task.WaitAsync(CheckInterval, time, CancellationToken.None)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

@@ -85,14 +85,21 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
                 OnPartitionRecreated = OnTopicRecreated,
             }
         );
-        _loops = new ConsumeLoops<TKey, TValue>(this, _state, decoder, context.Options.ClientId, _groupId);
-        _committer = new AutoCommitter(_state, consumerOptions, TimeProvider.System, context.Log);
+        _loops = new ConsumeLoops<TKey, TValue>(
+            this,
+            _state,
+            decoder,
+            context.Time,
+            context.Options.ClientId,
+            _groupId
+        );
+        _committer = new AutoCommitter(_state, consumerOptions, _context.Time, context.Log);
         // Even while records are queued, poll often enough for automatic commits and well within max.poll.interval.ms.
         var pollIntervalMs = Math.Min(
             ConsumerLifetime.PollTimeoutMs,
             Math.Min(consumerOptions.AutoCommitIntervalMs, consumerOptions.MaxPollIntervalMs / 10)
         );
-        _pollIntervalTicks = pollIntervalMs * TimeProvider.System.TimestampFrequency / 1000;
+        _pollIntervalTicks = pollIntervalMs * _context.Time.TimestampFrequency / 1000;
     }
 
     public IReadOnlyList<KafkaPartition> Assignment => _state.Assignment;
@@ -102,10 +109,10 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
     /// <summary>The consume loop's current records, for code that must wait while it handles one.</summary>
     public CurrentRecords Current => _loops.Current;
 
-    bool IConsumerPoller.IsPollDue => TimeProvider.System.GetTimestamp() - _lastPolledAt >= _pollIntervalTicks;
+    bool IConsumerPoller.IsPollDue => _context.Time.GetTimestamp() - _lastPolledAt >= _pollIntervalTicks;
 
     private bool IsKeepAliveDue =>
-        TimeProvider.System.GetElapsedTime(_lastPolledAt).TotalMilliseconds
+        _context.Time.GetElapsedTime(_lastPolledAt).TotalMilliseconds
         >= Math.Min(KeepAliveMsMax, _options.MaxPollIntervalMs / 10);
 
     private string RequiredGroupId =>
@@ -250,7 +257,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
     public async Task UnsubscribeAsync(CancellationToken cancellationToken = default)
     {
         ThrowIfClosing();
-        using var cancellation = ClientContext.CreateTimeoutSource(_context.CloseTimeout, cancellationToken);
+        using var cancellation = _context.CreateTimeoutSource(_context.CloseTimeout, cancellationToken);
         await _state.EnterExclusive(cancellationToken).ConfigureAwait(false);
         var commitFailure = await CloseUnderlyingAndExitExclusive(cancellation.Token).ConfigureAwait(false);
         if (commitFailure is not null)
@@ -304,7 +311,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
         // - In an unsubscribe or close, the operation's token is its timeout, which applies directly.
         // - In a poll, the token stops the consume loop. The commit may then continue for a grace period, unless the
         //   loop was stopped because the consumer is closing.
-        using var gracePeriod = new CancellationTokenSource();
+        using var gracePeriod = new CancellationTokenSource(Timeout.InfiniteTimeSpan, _context.Time);
         using var startsGracePeriod = operationToken.Register(() =>
             gracePeriod.CancelAfter(_lifetime.IsClosing ? TimeSpan.Zero : _context.LoopCommitTimeLeft)
         );
@@ -374,10 +381,10 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
             // Another thread is unsubscribing, and waits for a callback or for handlers. PollOnce returns immediately
             // meanwhile, so the delay prevents a busy loop.
             if (_isClosingUnderlyingConsumer)
-                await Task.Delay(TimeSpan.FromMilliseconds(timeoutMs), TimeProvider.System, stop).ConfigureAwait(false);
+                await Task.Delay(TimeSpan.FromMilliseconds(timeoutMs), _context.Time, stop).ConfigureAwait(false);
             await PollOnce(minBufferedRecords, timeoutMs, stop).ConfigureAwait(false);
             RethrowCallbackFailure();
-            _lastPolledAt = TimeProvider.System.GetTimestamp();
+            _lastPolledAt = _context.Time.GetTimestamp();
         }
         catch (Exception ended)
             when (stop.IsCancellationRequested && ended is (OperationCanceledException or ObjectDisposedException))
@@ -421,9 +428,8 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
         if (_lifetime.IsClosing)
             return;
         // Commit the records that the loop has finished. A closing consumer commits them when it leaves instead.
-        using var cancellation = _lifetime.LinkWithClosing(CancellationToken.None);
+        using var cancellation = _context.CreateTimeoutSource(_context.LoopCommitTimeLeft, _lifetime.Closing);
         using var shutdownTimer = _context.Shutdown.CountWaitTime();
-        cancellation.CancelAfter(_context.LoopCommitTimeLeft);
         await _state.EnterExclusive(CancellationToken.None).ConfigureAwait(false);
         try
         {
@@ -481,7 +487,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
     /// </summary>
     private async Task<BrokerException?> Close(TimeSpan timeout, CancellationToken cancellationToken)
     {
-        using var cancellation = ClientContext.CreateTimeoutSource(timeout, cancellationToken);
+        using var cancellation = _context.CreateTimeoutSource(timeout, cancellationToken);
         var isFirstClose = await _lifetime.BeginClose().ConfigureAwait(false);
         if (!isFirstClose)
             return null;

@@ -4,7 +4,6 @@ using Ottla.Client.Clusters;
 using Ottla.Client.Consuming;
 using Ottla.Client.Consuming.Shares;
 using Ottla.Network.Links;
-using Ottla.Runtime.Platform;
 
 namespace Ottla.Client;
 
@@ -56,7 +55,7 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
         options.Validate();
         (_context, _decoder, _groupId) = (context, decoder, options.GroupId);
         _fetcher = new ShareFetcher(new Cluster(context.Options, context.NewPlatform()), options);
-        _records = new AcquiredRecords(_fetcher, options, TimeProvider.System, context.Log);
+        _records = new AcquiredRecords(_fetcher, options, _context.Time, context.Log);
     }
 
     /// <inheritdoc cref="ShareFetcher.FirstFetch"/>
@@ -83,7 +82,7 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
 
     public async Task CloseAsync(TimeSpan timeout, CancellationToken cancellationToken = default)
     {
-        using var timeoutSource = ClientContext.CreateTimeoutSource(timeout, cancellationToken);
+        using var timeoutSource = _context.CreateTimeoutSource(timeout, cancellationToken);
         if (!await _lifetime.BeginClose().ConfigureAwait(false))
             return;
         _context.Unregister(this);
@@ -121,10 +120,7 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
     )
     {
         using var stop = _lifetime.BeginLoop(cancellationToken);
-        using var timer = new PeriodicTimer(
-            TimeSpan.FromMilliseconds(ConsumerLifetime.PollTimeoutMs),
-            TimeProvider.System
-        );
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(ConsumerLifetime.PollTimeoutMs), _context.Time);
         var renewalLoop = AcknowledgeAndRenewPeriodically(timer);
         try
         {
@@ -211,11 +207,10 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
             {
                 if (stop.IsCancellationRequested)
                     break;
-                var delay = Backoff.After(failures, DecodeBackoffMs, DecodeBackoffMaxMs, Machine.NewRandom());
+                var delay = Backoff.After(failures, DecodeBackoffMs, DecodeBackoffMaxMs, _context.Platform.NewRandom());
                 var partition = new KafkaPartition(record.Topic, record.Partition);
                 ClientLog.PreparationFailed(_context.Log, failed, _groupId, partition, record.Offset.Value, delay);
-                await Task.Delay(delay, TimeProvider.System, stop)
-                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(delay, _context.Time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
 
@@ -242,7 +237,7 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
             await _recordsGate.WaitAsync().ConfigureAwait(false);
             try
             {
-                using var timeoutSource = ClientContext.CreateTimeoutSource(RenewalRoundTimeout, _closeTimedOut.Token);
+                using var timeoutSource = _context.CreateTimeoutSource(RenewalRoundTimeout, _closeTimedOut.Token);
                 if (!_lifetime.IsClosing)
                     await _records.AcknowledgeAndRenewLocks(timeoutSource.Token).ConfigureAwait(false);
             }
@@ -263,10 +258,7 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
         await _recordsGate.WaitAsync(CancellationToken.None).ConfigureAwait(false);
         try
         {
-            using var timeoutSource = ClientContext.CreateTimeoutSource(
-                _context.LoopCommitTimeLeft,
-                _closeTimedOut.Token
-            );
+            using var timeoutSource = _context.CreateTimeoutSource(_context.LoopCommitTimeLeft, _closeTimedOut.Token);
             AcknowledgeCurrent();
             if (!_lifetime.IsClosing)
                 await _records.ReleaseAll(timeoutSource.Token).ConfigureAwait(false);

@@ -19,7 +19,7 @@ namespace Ottla.Client;
 /// not repeat 7.
 /// </para>
 /// </remarks>
-internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpressure
+internal sealed class ParallelHandlers(KafkaParallelOptions options, TimeProvider time) : IBackpressure
 {
     private readonly Lock _lock = new();
     private readonly KeyOrderedScheduler _scheduler = new(options);
@@ -157,7 +157,7 @@ internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpres
         {
             var timeout = timeoutMax is { } max && max < options.DrainTimeout ? max : options.DrainTimeout;
             await StopAndWait(partitions, runsOvertaken: true)
-                .WaitAsync(timeout)
+                .WaitAsync(timeout, time)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 

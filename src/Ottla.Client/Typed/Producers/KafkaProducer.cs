@@ -118,7 +118,7 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
 
     public async Task CloseAsync(TimeSpan timeout, CancellationToken cancellationToken = default)
     {
-        using var timeoutSource = ClientContext.CreateTimeoutSource(timeout, cancellationToken);
+        using var timeoutSource = _context.CreateTimeoutSource(timeout, cancellationToken);
         if (Interlocked.Exchange(ref _isClosed, 1) != 0)
             return;
 

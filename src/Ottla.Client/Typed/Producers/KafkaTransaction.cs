@@ -93,7 +93,7 @@ internal sealed class KafkaTransaction(
         if (_hasEnded || _isDisposed || isProducerClosed())
             return;
         _isDisposed = true;
-        using var timeoutSource = ClientContext.CreateTimeoutSource(context.CloseTimeLeft, CancellationToken.None);
+        using var timeoutSource = context.CreateTimeoutSource(context.CloseTimeLeft, CancellationToken.None);
 
         // During a shutdown, all consumers and producers share one timeout, and this wait counts toward it.
         using var shutdownTimer = context.Shutdown.CountWaitTime();
