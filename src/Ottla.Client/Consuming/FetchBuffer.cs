@@ -66,7 +66,7 @@ internal sealed class FetchBuffer(
         (isSmall ? _smallFetches : _completedFetches).Enqueue(new CompletedFetch(state, fetched));
     }
 
-    /// <summary>Returns the records of small fetches, and then the others, each in the order of the responses.</summary>
+    /// <summary>Returns the records of small fetches before the others, each in the order of the responses.</summary>
     public List<ConsumedRecord> Drain()
     {
         var records = new List<ConsumedRecord>();

@@ -72,7 +72,7 @@ internal sealed class PartitionState(TopicPartition partition, StartAt? start)
     public LeaderEpoch LastFetchedEpoch =>
         Fetched is not null && Fetched.EndEpoch != LeaderEpoch.None ? Fetched.EndEpoch : Epoch;
 
-    /// <summary>The offset of the last commit, unless it has failed. Automatic commits skip the same position.</summary>
+    /// <summary>The offset of the last commit, unless it has failed. Automatic commits do not repeat it.</summary>
     public Offset? Committed { get; set; }
 
     public Offset HighWatermark { get; set; } = Offset.None;

@@ -4,13 +4,13 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Client.Consuming;
 
-/// <summary>The result of a lookup for one partition. Without a failure or an offset, there is no such offset.</summary>
+/// <summary>The result of a lookup for one partition: an offset, a failure, or neither if there is no offset.</summary>
 internal readonly record struct FoundPosition(Offset? Offset, LeaderEpoch Epoch, BrokerException? Failure = null)
 {
     public static FoundPosition None => new(Offset: null, LeaderEpoch.None);
 }
 
-/// <summary>One request for the positions of some partitions. It runs in the background, and changes no state.</summary>
+/// <summary>One request for the positions of some partitions. It runs in the background and changes nothing.</summary>
 /// <param name="IsOfCommittedOffsets">Whether it goes to the group's coordinator, and not to a leader.</param>
 /// <param name="Results">Has an entry for each partition, unless the whole request has failed.</param>
 internal sealed record PositionLookup(

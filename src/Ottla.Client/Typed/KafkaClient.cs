@@ -18,7 +18,7 @@ public sealed class KafkaClient : IKafkaClient, IDisposable
 {
     private readonly Lock _lock = new();
 
-    /// <summary>Uses .NET's asynchronous sockets instead of polling threads. Null if the platform has a transport.</summary>
+    /// <summary>Uses .NET's asynchronous sockets instead of polling threads. Null if one is supplied.</summary>
     private readonly OsTransport? _ownTransport;
 
     /// <summary>The open producers and consumers. The value is true for a producer.</summary>

@@ -142,11 +142,11 @@ public sealed class SlowResponseTests : OwnClusterTests
         await join.WaitAsync();
         using var leave = Broker.Faults.DelayNext(api, TimeSpan.FromMilliseconds(1));
         var closing = isShare ? worker.CloseAsync() : consumer.CloseAsync();
-        await reading;
         // This lets a close that does not leave end first. One that leaves waits behind the held response.
         await Task.WhenAny(closing, Task.Delay(200));
         join.Dispose();
         await closing;
+        await reading;
         Assert.Equal(1, leave.Hits);
         if (!isShare)
             Assert.Empty((await Kafka.Admin.DescribeGroupAsync("g")).Members);

@@ -120,7 +120,8 @@ internal sealed class DeliveryFailures(ILogger log)
             if (First is null)
                 return null;
             var message =
-                $"{Count} enqueued record(s) were not delivered. The first one, for topic {FirstTopic}: {First.Message}";
+                $"{Count} enqueued record(s) were not delivered. "
+                + $"The first one, for topic {FirstTopic}: {First.Message}";
             return new BrokerException(First.Code, message, First) { InTransaction = First.InTransaction };
         }
     }
