@@ -38,6 +38,25 @@ public sealed class ReplicaComparisonTests
         Assert.Equal(new Offset(0), _comparison.FetchOffsetsFor(1)[Partition]);
     }
 
+    [Fact]
+    public void Each_partition_comes_first_in_turn_so_that_its_large_batch_is_returned()
+    {
+        TopicPartition[] partitions = [new("t", 0), new("t", 1), new("u", 0)];
+        var comparison = new ReplicaComparison(
+            partitions.ToDictionary(partition => partition, IReadOnlyList<int> (_) => [1]),
+            partitions.ToDictionary(partition => partition, _ => Offset.Zero)
+        );
+        var reads = new Dictionary<int, IReadOnlyDictionary<TopicPartition, ReplicaRead>>
+        {
+            [1] = partitions.ToDictionary(partition => partition, _ => Read(0)),
+        };
+        foreach (var partition in partitions)
+        {
+            Assert.Equal(partition, comparison.FetchOffsetsFor(1).Keys.First());
+            Assert.Empty(comparison.Compare(reads));
+        }
+    }
+
     private static ReplicaRead Read(long highWatermark, params (long First, long Last, uint Crc)[] batches) =>
         new(
             ErrorCode.None,

@@ -16,6 +16,12 @@ internal sealed class ReplicaComparison(
     private readonly Dictionary<TopicPartition, Offset> _nextOffsets = new(from);
     private readonly Dictionary<TopicPartition, long> _lag = [];
 
+    /// <summary>
+    /// The order of the next fetch. It rotates, because only the first partition with records gets a batch that exceeds
+    /// the fetch size (KIP-74).
+    /// </summary>
+    private readonly Queue<TopicPartition> _fetchOrder = new(from.Keys);
+
     public IReadOnlyList<int> Brokers { get; } = [.. replicas.Values.SelectMany(r => r).Distinct().Order()];
 
     /// <summary>The partition whose slowest replica lags most, with its next offset to compare and its lag.</summary>
@@ -29,7 +35,7 @@ internal sealed class ReplicaComparison(
     }
 
     public IReadOnlyDictionary<TopicPartition, Offset> FetchOffsetsFor(int broker) =>
-        _nextOffsets.Where(n => replicas[n.Key].Contains(broker)).ToDictionary(n => n.Key, n => n.Value);
+        _fetchOrder.Where(p => replicas[p].Contains(broker)).ToDictionary(p => p, p => _nextOffsets[p]);
 
     /// <summary>
     /// Compares the brokers' responses, and advances each partition to the offset that all its replicas have returned.
@@ -37,6 +43,8 @@ internal sealed class ReplicaComparison(
     /// <returns>One message for each mismatch or read error.</returns>
     public IEnumerable<string> Compare(IReadOnlyDictionary<int, IReadOnlyDictionary<TopicPartition, ReplicaRead>> reads)
     {
+        if (_fetchOrder.TryDequeue(out var previousFirst))
+            _fetchOrder.Enqueue(previousFirst);
         foreach (var (partition, brokers) in replicas)
         {
             if (FindReadError(partition, brokers, reads) is { } readError)
