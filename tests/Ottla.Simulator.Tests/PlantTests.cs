@@ -126,6 +126,18 @@ public sealed class PlantTests
     [InlineData("FollowerStartAdopted")]
     public Task Harm_from_an_operators_routine_is_found(string plant) => AssertFound(plant, first: 1, ["--routine"]);
 
+    [Theory]
+    [InlineData("RefusedSendIgnored")]
+    [InlineData("FlushWaitsForIdle")]
+    [InlineData("FailureReportedOnce")]
+    [InlineData("FixedProduceOrder")]
+    [InlineData("FixedFetchOrder")]
+    [InlineData("IdleFetchWaits")]
+    [InlineData("MissingPositionPausesPoll")]
+    [InlineData("CommitStopsLoop")]
+    [InlineData("CommitBehindJoin")]
+    public Task A_planted_fault_of_the_client_is_found(string plant) => AssertFound(plant, first: 1, ["--client"]);
+
     [Fact]
     public Task An_early_shrink_to_one_member_is_found() =>
         AssertFound("EarlyShrinkToOne", first: 1, ["--health", "--second-fault"]);

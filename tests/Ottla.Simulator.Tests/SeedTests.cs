@@ -221,6 +221,15 @@ public sealed class SeedTests
     }
 
     [Fact]
+    public async Task The_typed_client_neither_loses_nor_starves_a_record_and_its_runs_repeat()
+    {
+        var run = await SimulatorProgram.Run("--seeds", "1..2", "--seconds", "20", "--client", "--times", "2");
+        Assert.True(run.ExitCode == 0, run.Output);
+        Assert.Equal((4, 2), (run.Runs.Count(), run.Runs.Distinct().Count()));
+        Assert.DoesNotMatch("(acknowledged|read|transactions|faults) 0 ", run.Output);
+    }
+
+    [Fact]
     public async Task Clusters_keep_their_guarantees_for_every_seed_tried()
     {
         var run = await SimulatorProgram.Run("--seeds", "1..5", "--seconds", "20");

@@ -33,6 +33,7 @@ internal sealed record SimulatorOptions
               --recovery        on five nodes, an operator cuts the power, deletes and restores files and retires a broker; all must recover
               --routine         on four nodes, an operator restarts brokers, moves partitions and elects leaders; no record may be lost
               --mirror          runs two clusters with a mirror and a promotion, with workloads and faults of its own
+              --client          runs the typed client and a hosted consumer under skewed loads, with late responses
               --registry        registers schemas on all nodes, and checks that every node knows what was acknowledged
               --balancer        cordons and uncordons a node with the controller's balancer on; needs --nodes 4 or more
               --plant FAULT     plants a fault in production code, to see whether it is found
@@ -81,6 +82,7 @@ internal sealed record SimulatorOptions
                     or "--tiered"
                     or "--balancer"
                     or "--mirror"
+                    or "--client"
                     or "--registry"
                     or "--health"
                     or "--second-fault"
@@ -134,6 +136,7 @@ internal sealed record SimulatorOptions
             .. run.ChecksRecovery ? ["--recovery"] : Array.Empty<string>(),
             .. run.ChecksRoutine ? ["--routine"] : Array.Empty<string>(),
             .. run.HasMirror ? ["--mirror"] : Array.Empty<string>(),
+            .. run.HasApplications ? ["--client"] : Array.Empty<string>(),
             .. run.HasRegistry ? ["--registry"] : Array.Empty<string>(),
             .. run.HasBalancer ? ["--balancer"] : Array.Empty<string>(),
             .. run.Faults.Count == 0 ? Array.Empty<string>() : ["--faults", string.Join(',', run.Faults)],
@@ -154,6 +157,7 @@ internal sealed record SimulatorOptions
             "--recovery" => this with { Run = Run with { ChecksRecovery = true, Nodes = RecoveryRun.Nodes } },
             "--routine" => this with { Run = Run with { ChecksRoutine = true, Nodes = RoutineRun.Nodes } },
             "--mirror" => this with { Run = Run with { HasMirror = true } },
+            "--client" => this with { Run = Run with { HasApplications = true } },
             "--registry" => this with { Run = Run with { HasRegistry = true } },
             "--balancer" => this with { Run = Run with { HasBalancer = true } },
             "--shrink" => this with { ShouldShrink = true },

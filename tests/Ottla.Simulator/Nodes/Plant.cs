@@ -268,4 +268,31 @@ internal enum Plant
 
     /// <summary>An elected replica adopts a start that only a follower's own retention has caused.</summary>
     FollowerStartAdopted,
+
+    /// <summary>A transaction commits without a refused record. This and the rest need `--client`.</summary>
+    RefusedSendIgnored,
+
+    /// <summary>A flush also waits for later records.</summary>
+    FlushWaitsForIdle,
+
+    /// <summary>Only one of several concurrent flushes reports a lost record.</summary>
+    FailureReportedOnce,
+
+    /// <summary>Produce requests are filled in a fixed order of partitions.</summary>
+    FixedProduceOrder,
+
+    /// <summary>Fetches list the partitions in a fixed order.</summary>
+    FixedFetchOrder,
+
+    /// <summary>A fetch that omits a backlog waits as long as any other.</summary>
+    IdleFetchWaits,
+
+    /// <summary>Each poll backs off while a partition has no position.</summary>
+    MissingPositionPausesPoll,
+
+    /// <summary>A poll waits for the commit in flight.</summary>
+    CommitStopsLoop,
+
+    /// <summary>Commits share a connection with JoinGroup.</summary>
+    CommitBehindJoin,
 }

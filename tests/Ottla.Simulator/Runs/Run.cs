@@ -113,6 +113,9 @@ internal sealed record RunOptions(int Seed)
     /// <summary>Plays a <see cref="Mirrors.MirrorRun"/> instead.</summary>
     public bool HasMirror { get; init; }
 
+    /// <summary>Plays an <see cref="Applications.ApplicationRun"/> instead.</summary>
+    public bool HasApplications { get; init; }
+
     public bool IsVerbose { get; init; }
 }
 
@@ -123,16 +126,35 @@ internal sealed record RunOutcome(
     ulong Hash,
     long Events,
     double Seconds,
-    long Acknowledged,
-    long Unknown,
-    long Read,
-    int Transactions,
-    int Changes,
-    int Faults,
     int Elections,
     bool HasHung,
     IReadOnlyList<string> Last
-);
+)
+{
+    public long Acknowledged { get; init; }
+
+    public long Unknown { get; init; }
+
+    public long Read { get; init; }
+
+    public int Transactions { get; init; }
+
+    public int Changes { get; init; }
+
+    public int Faults { get; init; }
+
+    /// <summary>The outcome of a simulation that has ended, without the counts of its workloads.</summary>
+    public static RunOutcome Of(Simulation simulation, Cluster cluster) =>
+        new(
+            simulation.Violation,
+            simulation.Trace.Hash,
+            simulation.Trace.Count,
+            TimeSpan.FromTicks(simulation.Now).TotalSeconds,
+            cluster.Elections,
+            simulation.HasHung,
+            [.. simulation.Trace.Last]
+        );
+}
 
 /// <summary>One simulation: it starts a cluster, runs the workloads under faults, and verifies the result.</summary>
 internal sealed class Run : IDisposable
@@ -268,24 +290,19 @@ internal sealed class Run : IDisposable
     {
         if (options.HasMirror)
             return Mirrors.MirrorRun.Of(options);
+        if (options.HasApplications)
+            return Applications.ApplicationRun.Of(options);
         using var run = new Run(options);
         run._simulation.Run(run.RunScenario);
-        var trace = run._simulation.Trace;
-        return new RunOutcome(
-            run._simulation.Violation,
-            trace.Hash,
-            trace.Count,
-            TimeSpan.FromTicks(run._simulation.Now).TotalSeconds,
-            run._history.Acknowledged,
-            run._history.Unknown,
-            run._workload.Group.Read,
-            run._workload.Transactions,
-            run._operator.Changes.Count,
-            run._schedule.Count,
-            run._cluster.Elections,
-            run._simulation.HasHung,
-            [.. trace.Last]
-        );
+        return RunOutcome.Of(run._simulation, run._cluster) with
+        {
+            Acknowledged = run._history.Acknowledged,
+            Unknown = run._history.Unknown,
+            Read = run._workload.Group.Read,
+            Transactions = run._workload.Transactions,
+            Changes = run._operator.Changes.Count,
+            Faults = run._schedule.Count,
+        };
     }
 
     public void Dispose() => _operator.Dispose();

@@ -14,6 +14,11 @@ using Ottla.Broker.Shares.DeadLettering;
 using Ottla.Broker.Shares.InFlight;
 using Ottla.Broker.Transactions;
 using Ottla.Broker.Wiring;
+using Ottla.Client;
+using Ottla.Client.Consuming;
+using Ottla.Client.Consuming.Groups;
+using Ottla.Client.Producing;
+using Ottla.Client.Producing.Transactions;
 using Ottla.Configuration.Changes;
 using Ottla.Log;
 using Ottla.Log.Appending;
@@ -459,6 +464,47 @@ internal static class CodeFaults
             "ConfirmMissing",
             typeof(RegistryFaults),
             nameof(RegistryFaults.Skip)
+        ),
+        [Plant.RefusedSendIgnored] = Patch.Before<ProducerTransactions>(
+            "MarkIncomplete",
+            typeof(ClientFaults),
+            nameof(ClientFaults.Skip)
+        ),
+        [Plant.FlushWaitsForIdle] = Patch.After<RecordAccumulator>(
+            "Flush",
+            typeof(ClientFaults),
+            nameof(ClientFaults.WhenEmpty)
+        ),
+        [Plant.FailureReportedOnce] = Patch.Before<DeliveryFailures>(
+            "TakeFailuresOf",
+            typeof(ClientFaults),
+            nameof(ClientFaults.TakeAll)
+        ),
+        [Plant.FixedProduceOrder] = Patch.Before<RecordAccumulator>(
+            "Drain",
+            typeof(ClientFaults),
+            nameof(ClientFaults.BulkFirst)
+        ),
+        [Plant.FixedFetchOrder] = Patch.After<FetchBuffer>(
+            "Add",
+            typeof(ClientFaults),
+            nameof(ClientFaults.NeverServed)
+        ),
+        [Plant.IdleFetchWaits] = Patch.After<Fetcher>("MaxWaitMs", typeof(ClientFaults), nameof(ClientFaults.LongWait)),
+        [Plant.MissingPositionPausesPoll] = Patch.After<Consumer>(
+            "PrepareToFetch",
+            typeof(ClientFaults),
+            nameof(ClientFaults.PauseWithoutPosition)
+        ),
+        [Plant.CommitStopsLoop] = Patch.After<Consumer>(
+            "PrepareToFetch",
+            typeof(ClientFaults),
+            nameof(ClientFaults.AwaitCommits)
+        ),
+        [Plant.CommitBehindJoin] = Patch.After<GroupOffsets>(
+            "get_Purpose",
+            typeof(ClientFaults),
+            nameof(ClientFaults.Coordination)
         ),
     };
 

@@ -71,23 +71,14 @@ internal sealed class MirrorRun : IDisposable
     public static RunOutcome Of(RunOptions options)
     {
         using var run = new MirrorRun(options);
-        var simulation = run._simulation;
-        simulation.Run(run.RunScenario);
-        return new(
-            simulation.Violation,
-            simulation.Trace.Hash,
-            simulation.Trace.Count,
-            TimeSpan.FromTicks(simulation.Now).TotalSeconds,
-            run._committed.Count,
-            Unknown: 0,
-            run._read,
-            run._transactions,
-            Changes: 0,
-            run._source.Faults + run._destination.Faults,
-            run._destination.Cluster.Elections,
-            simulation.HasHung,
-            [.. simulation.Trace.Last]
-        );
+        run._simulation.Run(run.RunScenario);
+        return RunOutcome.Of(run._simulation, run._destination.Cluster) with
+        {
+            Acknowledged = run._committed.Count,
+            Read = run._read,
+            Transactions = run._transactions,
+            Faults = run._source.Faults + run._destination.Faults,
+        };
     }
 
     public void Dispose()
