@@ -1,10 +1,13 @@
 using System.Text.RegularExpressions;
+using Ottla.Histories.Clients;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Platform;
 
 namespace Ottla.Client.Tests.Typed;
 
 public sealed class OttlaProgressTests(OttlaCluster cluster) : ProgressContract(cluster), IClassFixture<OttlaCluster>;
 
-[Long]
+[Trait("Category", "Exhaustive")]
 [Trait("Needs", "Kafka")]
 public sealed class ApacheKafkaProgressTests(ApacheKafka cluster)
     : ProgressContract(cluster),
@@ -145,7 +148,7 @@ public abstract class ProgressContract(ITestCluster cluster) : SharedClusterTest
         await Kafka.Admin.CreateTopicAsync(deleted);
     }
 
-    [Fact, Long]
+    [Fact]
     public async Task A_share_loop_gets_only_its_own_topics_and_leaves_the_records_of_the_previous_loop()
     {
         var (first, second) = (await Topic(1, "0", "1", "2"), await Topic(1, "other"));
@@ -155,6 +158,34 @@ public abstract class ProgressContract(ITestCluster cluster) : SharedClusterTest
         Assert.Equal("other", (await worker.ConsumeAsync(second, Token).FirstAsync()).Value);
         var again = await worker.ConsumeAsync(first, Token).Take(3).ToListAsync();
         Assert.Equal(["0", "1", "2"], again.Select(record => record.Value).Order());
+    }
+
+    [Fact]
+    public async Task A_share_consumer_gets_its_assignment_again_if_the_response_is_lost()
+    {
+        var topic = await Topic(1, "job");
+        var topicId = new byte[Uuid.Size];
+        (await Kafka.Admin.DescribeTopicAsync(topic)).Id.Write(topicId);
+        await Kafka.Admin.SetGroupConfigAsync(Group, "share.auto.offset.reset", "earliest");
+        var assignments = 0;
+        using var transport = new OsTransport(polls: false);
+        var losing = new FaultyTransport(transport, (api, response) =>
+        {
+            var hasAssignment = api == ApiKey.ShareGroupHeartbeat && response.Span.IndexOf(topicId) >= 0;
+            return new(!hasAssignment || ++assignments > 1);
+        });
+        await using var client = new KafkaClient(
+            new KafkaClientOptions { BootstrapServers = Cluster.BootstrapServers },
+            loggerFactory: null,
+            new ShutdownBudget(TimeProvider.System),
+            ClientPlatform.System with
+            {
+                Transport = losing,
+            }
+        );
+        var job = client.CreateShareConsumer<string, string>(Group).ConsumeAsync(topic, Token).FirstAsync();
+        Assert.Equal("job", (await job.AsTask().WaitAsync(TestWait.Timeout)).Value);
+        Assert.InRange(assignments, 2, int.MaxValue);
     }
 
     private async Task<KafkaPartition[]> PartitionsOfOneBroker(int count)
