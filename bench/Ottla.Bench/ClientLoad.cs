@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using Confluent.Kafka;
 using Ottla.Client;
@@ -30,21 +29,6 @@ internal static class ClientLoad
 
     public static async Task Run(string server, int records)
     {
-        // This program disables tiered compilation for its load generators. Restart with it enabled, to measure the
-        // clients as applications run them.
-        if (Environment.GetEnvironmentVariable("DOTNET_TieredCompilation") is null)
-        {
-            using var tiered = Process.Start(
-                new ProcessStartInfo(Environment.ProcessPath!, ["client", server, $"{records}"])
-                {
-                    Environment = { ["DOTNET_TieredCompilation"] = "1" },
-                }
-            )!;
-            await tiered.WaitForExitAsync();
-            Environment.ExitCode = tiered.ExitCode;
-            return;
-        }
-
         await using var kafka = new KafkaClient(server);
         var results = new List<(string Work, bool IsOttla, Setting Setting, double Microseconds)>();
         for (var round = 0; round <= Rounds; round++)

@@ -6,6 +6,7 @@ using Ottla.Bench.Comparing;
 using Ottla.Bench.Consoles;
 using Ottla.Bench.Cores;
 using Ottla.Bench.Sizes;
+using Ottla.Bench.Skewed;
 
 // dotnet run -c Release --project bench/Ottla.Bench -- --filter '*Crc32C*' --job short --inProcess
 static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);
@@ -20,7 +21,9 @@ else if (args is ["cores" or "pauses", ..])
 else if (args is [WriteProbe.Command, var probed, var writes])
     await WriteProbe.Run(probed, Number(writes));
 else if (args is ["client", var server, var records])
-    await ClientLoad.Run(server, Number(records));
+    await TieredRestart.Run(args, () => ClientLoad.Run(server, Number(records)));
+else if (args is ["skewed", var serving])
+    await TieredRestart.Run(args, () => SkewedLoad.Run(serving));
 else if (args is ["parallel", var broker])
     await ParallelLoad.Run(broker);
 else if (args is ["failover", var address, var node, var process])
