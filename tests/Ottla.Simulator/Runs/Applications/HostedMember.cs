@@ -3,7 +3,6 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Ottla.Client;
-using Ottla.Extensions.Hosting;
 using Ottla.Simulator.World;
 
 namespace Ottla.Simulator.Runs.Applications;
