@@ -70,8 +70,7 @@ internal sealed class DeliveryFailures(ILogger log)
         }
         finally
         {
-            lock (_lock)
-                _flushes.Remove(pending);
+            Remove(pending);
         }
     }
 
@@ -85,6 +84,12 @@ internal sealed class DeliveryFailures(ILogger log)
             _reportedBelow = _nextFlushNumber;
             return failure;
         }
+    }
+
+    private void Remove(PendingFlush flush)
+    {
+        lock (_lock)
+            _flushes.Remove(flush);
     }
 
     private BrokerException? TakeFailuresOf(PendingFlush flush)
