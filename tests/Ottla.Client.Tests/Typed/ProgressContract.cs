@@ -130,13 +130,13 @@ public abstract class ProgressContract(ITestCluster cluster) : SharedClusterTest
     public async Task A_pattern_does_not_recreate_a_deleted_topic()
     {
         var (kept, deleted) = (await Topic(2), await Topic(1));
-        await using var leader = Kafka.CreateConsumer<string, string>(Group);
+        await using var leader = Kafka.CreateConsumer<string, string>(Group, options => options.AutoCommit = false);
         await using var newcomer = Kafka.CreateConsumer<string, string>(Group);
-        // The leader does not fetch from the topic, so it still has the name when it joins again.
+        // The leader neither fetches nor commits the topic, so it still has the name when it joins again.
         leader.Pause(new KafkaPartition(deleted, 0));
         leader.Subscribe(new Regex($"^({kept}|{deleted})$"));
         List<Task> loops = [leader.ConsumeAsync(Token).CountAsync().AsTask()];
-        await TestWait.Until(() => leader.Assignment.Count == 3);
+        await TestWait.Until(() => leader.GetPositionsAsync(Token), positions => positions.Count == 3);
         await Kafka.Admin.DeleteTopicAsync(deleted);
         await TestWait.Until(() => Kafka.Admin.ListTopicsAsync(), topics => !topics.Contains(deleted));
 
