@@ -14,6 +14,7 @@ internal sealed class GroupApplication
     public const string Spare = "spare";
 
     private const string Group = "readers";
+    private const int HeartbeatMs = 2 * ClientMachine.ProgressMsMax;
 
     /// <summary>The only partition whose committed offset may decrease.</summary>
     private const int SeekedPartition = 1;
@@ -122,7 +123,7 @@ internal sealed class GroupApplication
         if (_protocol == Rebalancing.Consumer)
             options.Consumer.GroupProtocol = KafkaGroupProtocol.Consumer;
         else
-            options.Consumer.HeartbeatInterval = TimeSpan.FromMilliseconds(2 * ClientMachine.ProgressMsMax);
+            options.Consumer.HeartbeatInterval = TimeSpan.FromMilliseconds(HeartbeatMs);
         if (_protocol == Rebalancing.Cooperative)
             options.Properties["partition.assignment.strategy"] = "cooperative-sticky";
     }
@@ -200,6 +201,9 @@ internal sealed class GroupApplication
                 _loopMachine.Faults.DisturbedUntil(_commitApis),
                 _hostMachine.Faults.DisturbedUntil(_commitApis)
             );
+            // A member that has missed its generation gets the next one only after the other's next heartbeat.
+            var missedGenerationAt = _loopMachine.Faults.DisturbedUntil(ApiKey.JoinGroup, ApiKey.SyncGroup);
+            disturbedUntil = Math.Max(disturbedUntil, missedGenerationAt + (HeartbeatMs * Simulation.TicksPerMs));
             var waitedMs = (_simulation.Now - Math.Max(startedAt, disturbedUntil)) / Simulation.TicksPerMs;
             if (waitedMs > ClientMachine.ProgressMsMax)
                 _simulation.ReportViolation($"a commit has waited for {waitedMs} ms");
