@@ -148,12 +148,12 @@ internal readonly struct BatchAdmission
     }
 
     /// <summary>
-    /// The Java producer retries CORRUPT_MESSAGE. Other producers do not, so the intact batches that follow get another
-    /// error. If the header itself is wrong, the entry matches no batch or soon expires.
+    /// The intact batches that follow get OUT_OF_ORDER_SEQUENCE_NUMBER, as from a Kafka broker that knows the producer.
+    /// If the header itself is wrong, the entry matches no batch or soon expires.
     /// </summary>
     private static void RememberCorruptBatch(Partition partition, ReadOnlySpan<byte> bytes)
     {
         if (BatchHeader.TryRead(bytes, out var header))
-            partition.RememberRefusal(header, ErrorCode.NotEnoughReplicas, "That batch was corrupt.");
+            partition.RememberRefusal(header, ErrorCode.OutOfOrderSequenceNumber, "That batch was corrupt.");
     }
 }

@@ -387,7 +387,7 @@ internal sealed class Partition : IRangeOwner
 
     /// <summary>
     /// Must be called for a batch that gets a retriable error without reaching <see cref="Append"/>, so that its
-    /// producer's later batches cannot overtake it. Those get the same error and reason.
+    /// producer's later batches cannot overtake it. Those get this error and reason.
     /// </summary>
     public void RememberRefusal(in BatchHeader header, ErrorCode error, string? reason) =>
         LazyInitializer.EnsureInitialized(ref _refusedBatches).RecordRefusal(header, error, reason, _context.NowMs);

@@ -84,15 +84,19 @@ internal sealed class RefusedBatches
     {
         using var locked = _gate.EnterScope();
         foreach (ref readonly var batch in batches)
-            RecordResult(batch, commonError == ErrorCode.None ? batch.Error : commonError, nowMs);
+        {
+            var error = commonError == ErrorCode.None ? batch.Error : commonError;
+            RecordResult(batch, error, isTransient: error.IsRetriable() || batch.MayLackPredecessor, nowMs);
+        }
     }
 
-    /// <summary>Records the refusal of a batch that has not reached the log.</summary>
+    /// <summary>Records the refusal of a batch that has not reached the log, and that can be retried.</summary>
+    /// <param name="error">The error for the producer's later batches.</param>
     /// <param name="reason">The error message, which the producer's later batches get too.</param>
     public void RecordRefusal(in BatchHeader header, ErrorCode error, string? reason, long nowMs)
     {
         using var locked = _gate.EnterScope();
-        RecordResult(new PendingBatch(Memory<byte>.Empty, header), error, nowMs, reason);
+        RecordResult(new PendingBatch(Memory<byte>.Empty, header), error, isTransient: true, nowMs, reason);
     }
 
     /// <summary>Returns the error message of the producer's first refused batch, if it was recorded.</summary>
@@ -103,7 +107,13 @@ internal sealed class RefusedBatches
     }
 
     /// <summary>The caller must hold the lock.</summary>
-    private void RecordResult(in PendingBatch batch, ErrorCode error, long nowMs, string? reason = null)
+    private void RecordResult(
+        in PendingBatch batch,
+        ErrorCode error,
+        bool isTransient,
+        long nowMs,
+        string? reason = null
+    )
     {
         ref readonly var header = ref batch.Header;
         var isIdempotent = header.HasProducerId && header.BaseSequence >= 0;
@@ -117,7 +127,6 @@ internal sealed class RefusedBatches
 
         // This batch's result supersedes the producer's entry. A transient refusal adds a new one below.
         _firstRefusalByProducer.Remove(header.ProducerId);
-        var isTransient = error.IsRetriable() || batch.MayLackPredecessor;
         if (!isTransient)
             return;
         if (!TryMakeRoomFor(batch, nowMs))

@@ -79,7 +79,8 @@ public sealed class RefusedBatchTests
         corrupt[^2] ^= 1;
 
         Assert.Equal(ErrorCode.CorruptMessage, (await client.Produce(topic, new Records(corrupt))).ErrorCode);
-        Assert.Equal(ErrorCode.NotEnoughReplicas, (await client.Produce(topic, Batch.From(7, 1, "1"))).ErrorCode);
+        var second = await client.Produce(topic, Batch.From(7, 1, "1"));
+        Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, second.ErrorCode);
 
         await client.Produce(topic, Batch.From(7, 0, "0"));
         await client.Produce(topic, Batch.From(7, 1, "1"));
