@@ -34,6 +34,9 @@ public readonly record struct MemoryBudget(long HeapBytes)
     /// <summary>Records that are copied into one fetch response; the rest is sent from its files.</summary>
     public int CopiedRecordBytes => Share(256);
 
+    /// <summary>The copied records of all responses that clients have not read yet.</summary>
+    internal long AllCopiedRecordBytes => HeapBytes / 32;
+
     /// <summary>The metrics that clients have pushed.</summary>
     public int ClientMetricBytes => Share(16);
 

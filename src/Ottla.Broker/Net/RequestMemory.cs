@@ -39,6 +39,10 @@ internal sealed class RequestMemory : IDisposable
     /// <summary>The node's other memory limits. This class only carries them to the connections.</summary>
     public MemoryBudget Budget { get; init; } = MemoryBudget.Unlimited;
 
+    /// <summary>For the records that are copied into responses. It is not part of the limit on requests.</summary>
+    public ByteSemaphore CopiedRecords =>
+        LazyInitializer.EnsureInitialized(ref field, () => new(Budget.AllCopiedRecordBytes));
+
     /// <summary>The limit on the total bytes of large requests.</summary>
     public long BytesMax { get; }
 

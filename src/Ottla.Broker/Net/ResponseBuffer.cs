@@ -33,6 +33,8 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
     /// <summary>The first byte of the length of every response below 16 MiB.</summary>
     private static readonly byte[] _probeByte = [0];
 
+    private readonly CopyAllowance _copyAllowance = new(memory.CopiedRecords);
+
     /// <summary>The first noteworthy error in the response that is being encoded.</summary>
     private ErrorCode _firstError;
 
@@ -47,7 +49,12 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
     public (long Count, long Bytes) Total { get; private set; }
 
     private MessageWriter Writer =>
-        field ??= new MessageWriter { OnError = OnErrorEncoded, CopiesRecordsUpTo = memory.Budget.CopiedRecordBytes };
+        field ??= new MessageWriter
+        {
+            OnError = OnErrorEncoded,
+            CopiesRecordsUpTo = memory.Budget.CopiedRecordBytes,
+            MayGrowTo = _copyAllowance.TryGrowTo,
+        };
 
     /// <returns>The response's first error that is not part of normal operation, or None.</returns>
     public ErrorCode Add(in RequestHeader request, IMessage response)
@@ -194,5 +201,6 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
             splice.Source.Dispose();
         var droppedBytes = Writer.Reset(KeptBytesMax);
         memory.Buffers.RecordDroppedBuffer(droppedBytes);
+        _copyAllowance.Release();
     }
 }

@@ -234,6 +234,9 @@ public sealed class MessageWriter : IDisposable
     /// </summary>
     public int CopiesRecordsUpTo { get; init; } = int.MaxValue;
 
+    /// <summary>Gets the length that a copy would give the buffer, and returns false to splice the range instead.</summary>
+    internal Func<int, bool>? MayGrowTo { get; init; }
+
     /// <summary>Writes a non-nullable records field. A null value is written as empty records.</summary>
     /// <exception cref="IOException">The records must be copied from a file, but cannot be read.</exception>
     public void WriteRecords(Records value, bool flexible)
@@ -247,7 +250,7 @@ public sealed class MessageWriter : IDisposable
 
         // Only a non-empty range of a file can be spliced, and a small one is cheaper to copy.
         var isWorthCopying = value.Length <= CopiedRecordsBytesMax && _length < CopiesRecordsUpTo;
-        var shouldCopy = value.Length == 0 || !value.Source.IsFile || isWorthCopying;
+        var shouldCopy = value.Length == 0 || !value.Source.IsFile || (isWorthCopying && HasMemoryFor(value.Length));
         if (shouldCopy)
         {
             using var source = value.Source;
@@ -259,6 +262,8 @@ public sealed class MessageWriter : IDisposable
         _splices.Add(new Splice(_length, value.Source));
         _splicedBytes = checked(_splicedBytes + value.Length);
     }
+
+    private bool HasMemoryFor(int copiedBytes) => MayGrowTo?.Invoke(_length + copiedBytes) ?? true;
 
     /// <summary>Writes the presence byte of a nullable structure and returns <paramref name="present"/>.</summary>
     public bool WriteIsPresent(bool present)

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging.Abstractions;
 using Ottla.Broker.Net;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Wire;
@@ -62,6 +63,41 @@ public sealed class ResponseBufferTests
     }
 
     [Fact]
+    public void Unread_responses_together_copy_only_a_share_of_the_heap()
+    {
+        const int partitions = 100;
+        const int batchBytes = 15_000;
+        using var memory = new RequestMemory(1, TimeProvider.System, NullLogger.Instance)
+        {
+            Budget = new(HeapBytes: 256 << 20),
+        };
+        List<ResponseBuffer> unread = [];
+        var copiedBytes = Enumerable.Range(0, 40).Select(_ => AddResponseAndCountCopiedBytes()).ToList();
+        Assert.InRange(copiedBytes[0], 1 << 20, 2 << 20);
+        Assert.InRange(copiedBytes[^1], batchBytes, CopyAllowance.OwnBytes);
+        Assert.InRange(copiedBytes.Sum(), 1, memory.Budget.AllCopiedRecordBytes + (40 * CopyAllowance.OwnBytes));
+
+        unread.ForEach(buffer => buffer.Dispose());
+        Assert.Equal(copiedBytes[0], AddResponseAndCountCopiedBytes());
+
+        // A copied range is disposed at once, and a spliced one only after it was sent.
+        int AddResponseAndCountCopiedBytes()
+        {
+            var sources = Enumerable
+                .Range(0, partitions)
+                .Select(_ => new CountedSource(batchBytes) { MayBeCopied = true })
+                .ToList();
+            var response = new FetchResponse
+            {
+                Responses = [.. sources.SelectMany(source => Fetched(new Records(source)).Responses)],
+            };
+            unread.Add(new ResponseBuffer(new ScriptedStream(), memory));
+            unread[^1].Add(1, false, 4, response);
+            return sources.Count(source => source.Disposed > 0) * batchBytes;
+        }
+    }
+
+    [Fact]
     public void Unsent_responses_release_their_files()
     {
         var source = new CountedSource(20_000);
@@ -79,7 +115,9 @@ public sealed class ResponseBufferTests
 
         public int Length => length;
 
-        public int ReadInto(Span<byte> destination) => throw new IOException("not to be copied");
+        public bool MayBeCopied { get; init; }
+
+        public int ReadInto(Span<byte> destination) => MayBeCopied ? length : throw new IOException("not to be copied");
 
         public void Dispose() => Disposed++;
     }
