@@ -15,7 +15,7 @@ namespace Ottla.Broker.Net;
 /// </para>
 /// <para>
 /// Slow uploads must not delay fast clients. So a frame passes the waiting ones, and uses the overflow, if all its
-/// bytes have arrived or its connection's previous frame has arrived quickly. A logged-in user's frame may also pass,
+/// bytes have arrived or its connection has proved quick. A logged-in user's frame may also pass,
 /// so that another user's uploads do not delay it.
 /// </para>
 /// </remarks>
@@ -28,6 +28,12 @@ internal sealed class LargeFrame : IUploader, IDisposable
 
     /// <summary>A frame that arrives within this time holds its memory hardly longer than a complete one.</summary>
     private static readonly TimeSpan _quickUpload = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>
+    /// A new connection counts as quick if <see cref="InitialBufferBytes"/> of its first frame arrive in this time. A
+    /// distant client needs several round trips for that much.
+    /// </summary>
+    private static readonly TimeSpan _quickStart = TimeSpan.FromMilliseconds(20);
 
     // A waiting frame checks whether it may pass after the first interval, which doubles up to the second one.
     private static readonly TimeSpan _firstPassCheck = TimeSpan.FromMilliseconds(1);
@@ -43,7 +49,9 @@ internal sealed class LargeFrame : IUploader, IDisposable
 
     /// <summary>The largest frame that this client has sent completely. See <see cref="IsTrusted"/>.</summary>
     private int _largestFrameBytes;
+    private readonly long _firstFrameBegunAt;
     private long _uploadStartedAt;
+    private bool _hasStartedQuickly;
     private bool _wasLastUploadQuick;
 
     // The upload monitor reads these fields on its own thread.
@@ -56,6 +64,7 @@ internal sealed class LargeFrame : IUploader, IDisposable
     public LargeFrame(IByteStream stream, RequestMemory memory)
     {
         (_stream, _memory) = (stream, memory);
+        _firstFrameBegunAt = memory.Time.GetTimestamp();
         memory.Uploads.Add(this);
     }
 
@@ -193,8 +202,11 @@ internal sealed class LargeFrame : IUploader, IDisposable
     private bool TryPass()
     {
         var size = RequestBuffers.SizeFor(_length);
-        var hasArrived = _stream.AvailableBytes >= _length - _receivedBytes;
-        if (hasArrived)
+        var arrivedBytes = (long)_receivedBytes + _stream.AvailableBytes;
+        if (arrivedBytes >= InitialBufferBytes && _memory.Time.GetElapsedTime(_firstFrameBegunAt) <= _quickStart)
+            _hasStartedQuickly = true;
+
+        if (arrivedBytes >= _length)
             _overflowLease = _memory.Overflow.TryTake(holder: null, size);
         else if (size <= RequestBuffers.TypicalProduceBytes && OverflowHolder() is { } holder)
             _overflowLease = _memory.Overflow.TryTake(holder, size);
@@ -203,12 +215,15 @@ internal sealed class LargeFrame : IUploader, IDisposable
 
     /// <summary>
     /// Returns the name under which an incomplete frame gets a fair share of the overflow, or null if it gets none. A
-    /// user's quick connections have their own share, which that user's slow uploads cannot fill.
+    /// user's quick, new and slow connections have separate shares, so that no kind can fill those of the others.
     /// </summary>
     private string? OverflowHolder()
     {
         if (_wasLastUploadQuick)
             return $"quick:{User}";
+        var isFirstFrame = _largestFrameBytes == 0;
+        if (isFirstFrame && _hasStartedQuickly)
+            return $"new:{User}";
         return User is null ? null : $"slow:{User}";
     }
 

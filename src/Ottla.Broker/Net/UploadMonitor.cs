@@ -170,7 +170,7 @@ internal sealed partial class UploadMonitor : IDisposable
         EventId = 1104,
         Level = LogLevel.Warning,
         Message = "{Host} has sent {Received} of a request's {Expected} bytes, at {Rate} bytes per second, while other "
-            + "requests wait for its memory. Closing this connection, and {Others} more whose requests have stalled. "
+            + "requests wait for its memory. Closing this connection, and {Others} more that are too slow. "
             + "Large requests share {Max} bytes (queued.max.request.bytes, and at most an eighth of the heap)"
     )]
     private static partial void LogUploadsAborted(

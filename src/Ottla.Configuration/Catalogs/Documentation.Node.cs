@@ -27,7 +27,7 @@ internal static partial class Documentation
         max.connections.per.ip.overrides Connection limits for individual IP addresses or host names, as HOST:COUNT.
         max.request.partition.size.limit Maximum number of partitions in one DescribeTopicPartitions response. The client requests the rest page by
             page.
-        queued.max.request.bytes Bytes of queued requests at which the broker stops reading new ones. It is at most an eighth of the heap, which also applies if the value is negative.
+        queued.max.request.bytes Bytes of queued requests at which the broker stops reading new ones. It is at most an eighth of the heap, which also applies if the value is negative. Otherwise it must be at least socket.request.max.bytes.
         queued.max.requests Number of queued requests at which the broker stops reading new ones.
         request.timeout.ms Timeout for requests that this node sends to other nodes.
         socket.connection.setup.timeout.max.ms Maximum connection timeout. The timeout grows with each failed attempt, up to this value.

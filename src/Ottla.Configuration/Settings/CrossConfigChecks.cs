@@ -102,7 +102,7 @@ internal static class CrossConfigChecks
         if (queuedBytesMax > 0 && queuedBytesMax < reader.Int("socket.request.max.bytes"))
             yield return new(
                 "queued.max.request.bytes",
-                "it must be negative (no limit) or at least socket.request.max.bytes"
+                "it must be negative (an eighth of the heap) or at least socket.request.max.bytes"
             );
         var overrides = NetworkSettings.ReadOverrides(
             reader.Text("max.connections.per.ip.overrides"),

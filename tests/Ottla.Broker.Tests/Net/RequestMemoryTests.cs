@@ -13,7 +13,21 @@ public sealed class RequestMemoryTests : IDisposable
     private readonly ManualTime _time = new();
     private readonly RequestMemory _memory;
 
-    public RequestMemoryTests() => _memory = Memory.Of(Limit, _time);
+    /// <summary>Connections whose previous large request was slow.</summary>
+    private readonly Queue<Uploader> _slowClients = [];
+
+    public RequestMemoryTests()
+    {
+        _memory = Memory.Of(Limit, _time);
+        while (_slowClients.Count < 200)
+            _slowClients.Enqueue(new Uploader(_memory).Begin(5 * KiB, arrivedBytes: 0));
+        _time.Advance(TimeSpan.FromSeconds(1));
+        foreach (var client in _slowClients)
+        {
+            client.Arrive(5 * KiB);
+            client.Release();
+        }
+    }
 
     public void Dispose() => _memory.Dispose();
 
@@ -90,6 +104,15 @@ public sealed class RequestMemoryTests : IDisposable
 
         Exhaust();
         Assert.Equal(waits, client.Begin(MiB, arrivedBytes: 100 * KiB).WaitsForMemory);
+    }
+
+    [Theory]
+    [InlineData(64 * KiB, false)]
+    [InlineData(14 * KiB, true)]
+    public void The_first_request_of_a_connection_passes_if_it_starts_quickly(int arrivedBytes, bool waits)
+    {
+        Exhaust();
+        Assert.Equal(waits, new Uploader(_memory).Begin(MiB, arrivedBytes).WaitsForMemory);
     }
 
     [Fact]
@@ -201,7 +224,7 @@ public sealed class RequestMemoryTests : IDisposable
         Assert.Equal(20 * MiB, _memory.Buffers.Rent(20 * MiB).Bytes.Length);
 
     private Uploader Begin(int length, int arrivedBytes, string? user = null) =>
-        new Uploader(_memory, user).Begin(length, arrivedBytes);
+        _slowClients.Dequeue().Begin(length, arrivedBytes, user);
 
     /// <summary>Begins uploads until one cannot even get its first buffer.</summary>
     private List<Uploader> Exhaust()

@@ -17,8 +17,7 @@ internal sealed class Uploader : IByteStream
     private int _readBytes;
     private (Memory<byte> Buffer, TaskCompletionSource<int> Result)? _pendingReceive;
 
-    public Uploader(RequestMemory memory, string? user = null) =>
-        _reader = new FrameReader(this, memory, frameBytesMax: int.MaxValue) { User = user };
+    public Uploader(RequestMemory memory) => _reader = new FrameReader(this, memory, frameBytesMax: int.MaxValue);
 
     public string RemoteHost => "10.0.0.1";
 
@@ -41,9 +40,9 @@ internal sealed class Uploader : IByteStream
     public bool WaitsForMemory => AvailableBytes > 0;
 
     /// <summary>Begins the next frame, of which the first bytes have arrived.</summary>
-    public Uploader Begin(int length, int arrivedBytes)
+    public Uploader Begin(int length, int arrivedBytes, string? user = null)
     {
-        _reader.Release();
+        _reader.User = user;
         _frame = new byte[sizeof(int) + length];
         BinaryPrimitives.WriteInt32BigEndian(_frame, length);
         new Random(length).NextBytes(_frame.AsSpan(sizeof(int)));
@@ -65,8 +64,10 @@ internal sealed class Uploader : IByteStream
         Arrive(int.MaxValue);
         Assert.True(await Reading.WaitAsync(TestWait.Timeout));
         Assert.True(_reader.Frame.Span.SequenceEqual(_frame.AsSpan(sizeof(int))));
-        _reader.Release();
+        Release();
     }
+
+    public void Release() => _reader.Release();
 
     public ValueTask<int> Receive(Memory<byte> buffer)
     {

@@ -193,7 +193,7 @@ public sealed class SettingsTests
     )]
     [InlineData(
         "queued.max.request.bytes=5",
-        "queued.max.request.bytes=5 is not allowed: it must be negative (no limit) or at least socket.request.max.bytes. (f, line 7)"
+        "queued.max.request.bytes=5 is not allowed: it must be negative (an eighth of the heap) or at least socket.request.max.bytes. (f, line 7)"
     )]
     [InlineData(
         "max.connections.per.ip.overrides=h",
