@@ -5,6 +5,7 @@ namespace Ottla.Runtime.Platform;
 /// <summary>The process's resource limits.</summary>
 public static partial class ProcessLimits
 {
+    private const int LinuxUserProcesses = 6;
     private const int LinuxOpenFiles = 7;
     private const int MacOpenFiles = 8;
 
@@ -15,9 +16,16 @@ public static partial class ProcessLimits
     {
         if (OperatingSystem.IsWindows())
             return int.MaxValue;
+        return SoftLimitOf(OperatingSystem.IsMacOS() ? MacOpenFiles : LinuxOpenFiles);
+    }
+
+    /// <summary>Returns Linux's RLIMIT_NPROC, which also counts threads, or int.MaxValue if there is no limit.</summary>
+    internal static int UserProcesses() => SoftLimitOf(LinuxUserProcesses);
+
+    private static int SoftLimitOf(int resource)
+    {
         // rlim_t is a C long with glibc and on macOS, but always 64 bits with musl. The buffer fits both.
         Span<nuint> limits = stackalloc nuint[4];
-        var resource = OperatingSystem.IsMacOS() ? MacOpenFiles : LinuxOpenFiles;
         return GetLimit(resource, limits) == 0 && limits[0] < int.MaxValue ? (int)limits[0] : int.MaxValue;
     }
 

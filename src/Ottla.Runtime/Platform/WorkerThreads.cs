@@ -28,8 +28,10 @@ internal sealed class WorkerThreads(string name, int threadsMax)
     private bool _isWaking;
     private bool _stopsWhenIdle;
 
-    /// <summary>Raised with the threads' name, under a lock, if the operating system has refused a thread.</summary>
+    /// <summary>Raised with the threads' name, under a lock, if the limit on processes has refused a thread.</summary>
     public static event Action<string>? StartFailed;
+
+    public ThreadLimit Limit { get; init; } = ThreadLimit.OfProcess;
 
     /// <summary>Tests replace it, to refuse threads.</summary>
     public Action<Thread> StartThread { get; init; } = static thread => thread.UnsafeStart();
@@ -103,12 +105,19 @@ internal sealed class WorkerThreads(string name, int threadsMax)
     /// <summary>The caller must hold the lock, so that no post relies on a thread that then fails to start.</summary>
     private bool TryStartThread()
     {
+        if (!Limit.TryAddThread())
+        {
+            StartFailed?.Invoke(name);
+            return false;
+        }
+
         try
         {
             StartThread(new Thread(Run) { IsBackground = true, Name = name });
         }
         catch (Exception refusal) when (refusal is OutOfMemoryException or ThreadStartException)
         {
+            Limit.RemoveThread();
             StartFailed?.Invoke(name);
             return false;
         }
@@ -152,6 +161,8 @@ internal sealed class WorkerThreads(string name, int threadsMax)
             // Only TryRunNext, which is never inlined, references the work item. An idle thread therefore does not keep
             // its last item from being garbage collected.
         }
+
+        Limit.RemoveThread();
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]

@@ -100,6 +100,7 @@ internal static class Start
 
         // Disk I/O blocks thread pool threads, so the pool must be able to add threads without delay.
         PoolScheduler.AllowBlocking();
+        ThreadLimit.ApplyToProcess();
         using var transport = new OsTransport();
         var variables = Variables.OfProcess();
         var otlp = new OtlpSettings(variables);

@@ -71,6 +71,29 @@ public sealed class WorkerThreadsTests
     }
 
     [Fact]
+    public void All_pools_together_stay_within_the_limit_on_processes()
+    {
+        var limit = new ThreadLimit(workerThreadsMax: 1);
+        var first = new WorkerThreads("first", threadsMax: 4) { Limit = limit };
+        var second = new WorkerThreads("second", threadsMax: 4) { Limit = limit };
+        var released = new ManualResetEventSlim();
+        Assert.True(first.TryPost(released.Wait));
+        Assert.False(second.TryPost(released.Wait));
+
+        released.Set();
+        first.StopWhenIdle();
+        Assert.True(SpinWait.SpinUntil(() => second.TryPost(released.Wait), _timeout));
+        second.StopWhenIdle();
+    }
+
+    [Theory]
+    [InlineData(1_024, 64, 470)]
+    [InlineData(100, 16, 32)]
+    [InlineData(10, 16, 4)]
+    public void The_limit_leaves_threads_for_the_runtime(int available, int processors, int expected) =>
+        Assert.Equal(expected, ThreadLimit.ThreadsOfEachKind(available, processors));
+
+    [Fact]
     public void A_signal_is_kept_for_one_wait()
     {
         var signal = new WakeSignal();

@@ -1,0 +1,89 @@
+using System.Globalization;
+
+namespace Ottla.Runtime.Platform;
+
+/// <summary>Keeps the threads that start on demand within the operating system's limit on processes.</summary>
+/// <remarks>
+/// <see cref="WorkerThreads"/> survives a refused thread, but .NET ends the process if its pool or a signal handler
+/// cannot get one. Other processes can still use up a limit that they share with this one. Thread-safe.
+/// </remarks>
+internal sealed class ThreadLimit(int workerThreadsMax)
+{
+    /// <summary>For the collector, timers, signal handlers, the log and the watchdogs.</summary>
+    private const int OtherThreads = 20;
+
+    /// <summary>A node cannot work with fewer threads of each kind, so it tries to start them in any case.</summary>
+    private const int ThreadsOfEachKindMin = 4;
+
+    /// <summary>A larger limit is never reached, because the callers bound their threads.</summary>
+    private const int RelevantLimitMax = 10_000;
+
+    private const string CgroupRoot = "/sys/fs/cgroup";
+
+    private int _workerThreadCount;
+
+    /// <summary>The limit for all worker threads of this process.</summary>
+    public static ThreadLimit OfProcess { get; private set; } = new(int.MaxValue);
+
+    /// <summary>
+    /// Divides the threads that this process may still start between the pool and the worker threads. Only Ottla's own
+    /// program calls it, before it starts a node.
+    /// </summary>
+    public static void ApplyToProcess()
+    {
+        var available = OperatingSystem.IsLinux() ? Math.Min(AvailableToUser(), AvailableInCgroup()) : int.MaxValue;
+        if (available > RelevantLimitMax)
+            return;
+
+        var threadsOfEachKind = ThreadsOfEachKind(available, Environment.ProcessorCount);
+        OfProcess = new ThreadLimit(threadsOfEachKind);
+        ThreadPool.GetMinThreads(out var poolMin, out var completionThreadsMin);
+        ThreadPool.GetMaxThreads(out _, out var completionThreadsMax);
+        ThreadPool.SetMinThreads(Math.Min(poolMin, threadsOfEachKind), completionThreadsMin);
+        ThreadPool.SetMaxThreads(threadsOfEachKind, completionThreadsMax);
+    }
+
+    /// <summary>.NET's sockets take one thread for each processor.</summary>
+    public static int ThreadsOfEachKind(int availableThreads, int processors) =>
+        Math.Max(ThreadsOfEachKindMin, (availableThreads - processors - OtherThreads) / 2);
+
+    /// <summary>Returns false if another worker thread would exceed the limit.</summary>
+    public bool TryAddThread()
+    {
+        if (Interlocked.Increment(ref _workerThreadCount) <= workerThreadsMax)
+            return true;
+
+        RemoveThread();
+        return false;
+    }
+
+    public void RemoveThread() => Interlocked.Decrement(ref _workerThreadCount);
+
+    /// <summary>The limit does not apply to root. The user's other processes are not known here.</summary>
+    private static int AvailableToUser() => Machine.UserId == 0 ? int.MaxValue : ProcessLimits.UserProcesses();
+
+    /// <summary>Reads the process's cgroup of version 2, which in a container is the root.</summary>
+    private static int AvailableInCgroup()
+    {
+        const string UnifiedPrefix = "0::";
+        try
+        {
+            var line = File.ReadLines("/proc/self/cgroup")
+                .FirstOrDefault(static line => line.StartsWith(UnifiedPrefix, StringComparison.Ordinal));
+            var directory = CgroupRoot + line?[UnifiedPrefix.Length..];
+            return ReadNumber($"{directory}/pids.max") is { } limit
+                ? limit - (ReadNumber($"{directory}/pids.current") ?? 0)
+                : int.MaxValue;
+        }
+        catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
+        {
+            return int.MaxValue;
+        }
+    }
+
+    /// <summary>Returns null if the file is missing, or says "max".</summary>
+    private static int? ReadNumber(string path) =>
+        File.Exists(path) && int.TryParse(File.ReadAllText(path), CultureInfo.InvariantCulture, out var number)
+            ? number
+            : null;
+}
