@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Ottla.Runtime.Loops;
 using Ottla.Runtime.Platform;
 using Ottla.Runtime.Platform.Polling;
@@ -70,6 +71,37 @@ public sealed class PollerTests
             if (!load.IsStopped)
                 Turn.ResumeSoon(HandleAgain);
         }
+    }
+
+    [Theory]
+    [InlineData(10, false)]
+    [InlineData(200, true)]
+    public void A_thread_requests_help_only_with_much_deferred_work(int itemCount, bool requestsHelp)
+    {
+        const long id = 1;
+        using var epoll = LinuxSocketCalls.NewEpoll();
+        using var writable = LinuxSocketCalls.NewEventFd();
+        LinuxSocketCalls.AddToEpollSet(epoll, writable, id, LinuxSocketCalls.EpollOut);
+        ConcurrentDictionary<long, PolledSocket> sockets = [];
+        sockets[id] = new PolledSocket(new DeferringHandler(itemCount), new WorkerThreads("test", threadsMax: 1));
+        var wasHelpRequested = false;
+        using var thread = new PollingThread(epoll, sockets, () => wasHelpRequested = true);
+        using var watchdog = new PollerWatchdog(new PollingSlots(1), new ThreadCountPolicy(1, 1), _ => false);
+
+        thread.DeliverEvents(thread.WaitForEvents(eventsMax: 1, timeoutMs: 0), watchdog);
+
+        Assert.Equal(requestsHelp, wasHelpRequested);
+    }
+
+    private sealed class DeferringHandler(int itemCount) : IPolled
+    {
+        public void OnEvents(uint events, Turn turn)
+        {
+            for (var count = 0; count < itemCount; count++)
+                turn.Resume(static () => { });
+        }
+
+        public void Dispose() { }
     }
 
     private sealed class HandlerLoad
