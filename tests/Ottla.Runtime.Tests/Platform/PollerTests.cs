@@ -48,8 +48,10 @@ public sealed class PollerTests
         }
     }
 
-    [Fact, Long]
-    public async Task Idle_threads_share_the_work_that_one_event_has_deferred()
+    [Theory, Long]
+    [InlineData(200, false)]
+    [InlineData(8, true)]
+    public async Task Idle_threads_share_the_work_that_one_event_has_deferred(int itemCount, bool hasOtherEvents)
     {
         using var poller = new Poller(threadsMin: 4, threadsMax: 4);
         _ = new WritableSocket(poller, static () => { });
@@ -59,10 +61,16 @@ public sealed class PollerTests
         var load = new HandlerLoad();
         _ = new WritableSocket(poller, () =>
         {
-            for (var count = 0; count < 200; count++)
+            for (var count = 0; count < itemCount; count++)
                 Turn.ResumeSoon(HandleAgain);
         });
-        await TestWait.Until(() => load.MostAtOnce >= 4);
+        await TestWait.Until(() =>
+        {
+            // A short backlog wakes no thread, but one that has handled an event looks for it.
+            if (hasOtherEvents)
+                _ = new WritableSocket(poller, static () => { });
+            return load.MostAtOnce >= (hasOtherEvents ? 2 : 4);
+        });
         load.IsStopped = true;
 
         void HandleAgain()
@@ -71,6 +79,31 @@ public sealed class PollerTests
             if (!load.IsStopped)
                 Turn.ResumeSoon(HandleAgain);
         }
+    }
+
+    [Fact]
+    public void A_thread_finds_the_few_items_that_wait_behind_a_long_turn()
+    {
+        const long id = 1;
+        using var epoll = LinuxSocketCalls.NewEpoll();
+        using var writable = LinuxSocketCalls.NewEventFd();
+        LinuxSocketCalls.AddToEpollSet(epoll, writable, id, LinuxSocketCalls.EpollOut);
+        ConcurrentDictionary<long, PolledSocket> sockets = [];
+        using var watchdog = new PollerWatchdog(new PollingSlots(2), new ThreadCountPolicy(2, 2), _ => false);
+        using var busy = new PollingThread(epoll, sockets, static () => { });
+        using var idle = new PollingThread(epoll, sockets, static () => { });
+        PollingThread? found = null;
+        var handler = new DeferringHandler(itemCount: 1, afterwards: () =>
+        {
+            Thread.Sleep(1);
+            found = idle.FindDelayed([idle, busy]);
+        });
+        sockets[id] = new PolledSocket(handler, new WorkerThreads("test", threadsMax: 1));
+
+        busy.DeliverEvents(busy.WaitForEvents(eventsMax: 1, timeoutMs: 0), watchdog);
+
+        Assert.Same(busy, found);
+        Assert.Null(idle.FindDelayed([idle, busy]));
     }
 
     [Theory]
@@ -93,12 +126,13 @@ public sealed class PollerTests
         Assert.Equal(requestsHelp, wasHelpRequested);
     }
 
-    private sealed class DeferringHandler(int itemCount) : IPolled
+    private sealed class DeferringHandler(int itemCount, Action? afterwards = null) : IPolled
     {
         public void OnEvents(uint events, Turn turn)
         {
             for (var count = 0; count < itemCount; count++)
                 turn.Resume(static () => { });
+            afterwards?.Invoke();
         }
 
         public void Dispose() { }

@@ -175,6 +175,10 @@ internal sealed class Poller : IDisposable
         thread.DeliverEvents(eventCount, _watchdog);
         if (thread.IsHelpRequested && _slots.Busiest is { HasWork: true } busiest)
             thread.Help(busiest, _watchdog);
+
+        // If more sockets were ready, this thread has enough to do.
+        if (eventCount < eventsMax && threadCount > 1 && thread.FindDelayed(_slots.Threads) is { } delayed)
+            thread.Help(delayed, _watchdog);
     }
 
     /// <summary>Wakes one of the other threads that poll. It starts none, because that depends on the load.</summary>

@@ -35,6 +35,12 @@ internal sealed class PollingThread : IDisposable
     /// <summary>While a thread has too many deferred items, it requests one more helper after this many.</summary>
     private const int ItemsPerHelpRequest = 4;
 
+    /// <summary>Each look at another thread reads a cache line that it writes, so a search ends after this many.</summary>
+    private const int ThreadsPerSearchMax = 4;
+
+    /// <summary>A shorter turn is left to its thread, so that its requests can share their writes.</summary>
+    private static readonly TimeSpan _undisturbedTurn = TimeSpan.FromMicroseconds(100);
+
     /// <summary>Each call counts a reference in its descriptor, so the threads do not share one.</summary>
     private readonly Descriptor _epoll;
     private readonly ConcurrentDictionary<long, PolledSocket> _sockets;
@@ -48,6 +54,8 @@ internal sealed class PollingThread : IDisposable
     private volatile int _progressCount;
     private volatile bool _hasSlot;
     private int _progressAtLastCheck;
+    private int _lastSearchedIndex = Environment.CurrentManagedThreadId;
+    private long _turnStartedAt;
 
     /// <summary>The time in turns that the watchdog has not taken yet, up to <see cref="_busySince"/>.</summary>
     private TimeSpan _busyTime;
@@ -119,6 +127,22 @@ internal sealed class PollingThread : IDisposable
     /// <summary>Handles the remaining events and deferred work of another thread's turn.</summary>
     public void Help(PollingThread other, PollerWatchdog watchdog) => RunTurn(other, ownEventCount: 0, watchdog);
 
+    /// <summary>
+    /// Returns a thread whose work waits behind a long turn, or null. Each call continues with the next few threads.
+    /// </summary>
+    public PollingThread? FindDelayed(PollingThread[] threads)
+    {
+        for (var left = Math.Min(ThreadsPerSearchMax, threads.Length); left > 0; left--)
+        {
+            _lastSearchedIndex = (_lastSearchedIndex + 1) % threads.Length;
+            var other = threads[_lastSearchedIndex];
+            if (other.HasWork && Stopwatch.GetElapsedTime(Volatile.Read(ref other._turnStartedAt)) >= _undisturbedTurn)
+                return other;
+        }
+
+        return null;
+    }
+
     public void Dispose() => _epoll.Dispose();
 
     /// <summary>Delivers events on this thread, and then runs the deferred work.</summary>
@@ -128,7 +152,7 @@ internal sealed class PollingThread : IDisposable
         lock (_gate)
         {
             (_nextEvent, _eventCount) = (0, ownEventCount);
-            _busySince = Stopwatch.GetTimestamp();
+            _busySince = _turnStartedAt = Stopwatch.GetTimestamp();
             _progressCount++;
         }
 
