@@ -61,13 +61,8 @@ internal sealed class Sender(
     /// </summary>
     private readonly RetriedErrors _retriedErrors = new(cluster.Options.Waiting, cluster.Platform.Time);
 
-    /// <summary>The producer ID and epoch of an idempotent producer without transactions.</summary>
-    private ProducerIdAndEpoch _producerIdAndEpoch = ProducerIdAndEpoch.None;
-
-    /// <summary>
-    /// Whether InitProducerId must succeed before any batch is sent: at the start, and after a batch has failed.
-    /// </summary>
-    private volatile bool _needsProducerId = options.Idempotent && transactions is null;
+    /// <summary>Null unless the producer is idempotent and has no transactions.</summary>
+    private readonly IdempotentIdentity? _identity = options.Idempotent && transactions is null ? new() : null;
     private BrokerException? _initProducerIdError;
 
     private volatile BrokerException? _fatalError;
@@ -87,6 +82,8 @@ internal sealed class Sender(
 
     /// <summary>Whether to retry when a partition has too few in-sync replicas or its disk cannot be written.</summary>
     public bool RetriesUnwritablePartitions { get; set; } = true;
+
+    private bool NeedsProducerId => _identity is { NeedsProducerId: true };
 
     public void FailQueuedBatches(BrokerException error)
     {
@@ -153,7 +150,7 @@ internal sealed class Sender(
     {
         if (transactions?.Failure is { } failed)
             FailQueuedBatches(failed);
-        if (_needsProducerId && accumulator.HasIncompleteRecords)
+        if (NeedsProducerId && accumulator.HasIncompleteRecords)
             await InitProducerId(closed).ConfigureAwait(false);
 
         var metadata = cluster.Metadata;
@@ -161,7 +158,7 @@ internal sealed class Sender(
         var topicsWithoutLeader = new HashSet<string>();
         var expired = new List<ProducerBatch>();
         var batches = accumulator.Drain(
-            () => transactions?.Identity ?? _producerIdAndEpoch,
+            () => transactions?.Identity ?? _identity?.Current ?? ProducerIdAndEpoch.None,
             TryReserveRequestSpace,
             expired,
             out var delay
@@ -178,7 +175,7 @@ internal sealed class Sender(
 
         // InitProducerId is still needed, and nothing else would wake the loop, so run again at once. This is no busy
         // loop, because a failed InitProducerId has already backed off.
-        if (_needsProducerId && accumulator.HasIncompleteRecords)
+        if (NeedsProducerId && accumulator.HasIncompleteRecords)
             delay = TimeSpan.Zero;
         if (transactions is { HasPendingPartitions: true } && _addPartitionsTask.IsCompleted)
             _addPartitionsTask = AddPartitionsToTransaction(transactions, closed);
@@ -191,7 +188,7 @@ internal sealed class Sender(
         // batch's bytes are counted for its leader's request. Topics that lack a leader are collected for a refresh.
         bool TryReserveRequestSpace(TopicPartition partition, int size)
         {
-            if (_needsProducerId)
+            if (NeedsProducerId)
                 return false;
             // The leader's address can be missing if it has just died, or if this topic's metadata is older than the
             // broker list.
@@ -376,7 +373,7 @@ internal sealed class Sender(
 
             // A pipelined batch gets OUT_OF_ORDER_SEQUENCE_NUMBER if an earlier batch in flight has failed. Only first
             // attempts are pipelined, so this batch was never written. It can therefore be retried even if the failure
-            // leads to a new producer ID, under which the broker could not detect a duplicate.
+            // leads to a new epoch, under which the broker could not detect a duplicate.
             var followsFailedBatch = batch.IsPipelined && outcome.Error == ErrorCode.OutOfOrderSequenceNumber;
             batch.IsKnownUnwritten = followsFailedBatch;
             if (followsFailedBatch)
@@ -511,14 +508,12 @@ internal sealed class Sender(
 
     /// <summary>
     /// Fails a batch's records permanently. That leaves a gap in the sequence numbers, so it also fails the open
-    /// transaction, or makes an idempotent producer get a new producer ID.
+    /// transaction, or raises an idempotent producer's epoch.
     /// </summary>
     private void FailBatch(ProducerBatch batch, BrokerException error)
     {
-        if (transactions is not null)
-            transactions.MarkFailed(error);
-        else if (options.Idempotent)
-            _needsProducerId = true;
+        transactions?.MarkFailed(error);
+        _identity?.OnBatchFailed(batch.Identity);
         metrics.RecordError(batch);
         foreach (var record in batch.Records)
             NotifyObserver(record, delivery: default, error);
@@ -558,8 +553,7 @@ internal sealed class Sender(
                 )
                 .ConfigureAwait(false);
             BrokerException.ThrowIf(response.ErrorCode);
-            _producerIdAndEpoch = new ProducerIdAndEpoch(new ProducerId(response.ProducerId), response.ProducerEpoch);
-            _needsProducerId = false;
+            _identity!.Assign(new ProducerIdAndEpoch(new ProducerId(response.ProducerId), response.ProducerEpoch));
             _initProducerIdError = null;
         }
         catch (BrokerException failure)

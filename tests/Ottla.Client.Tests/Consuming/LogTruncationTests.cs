@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text;
 using Ottla.Client.Consuming;
 using Ottla.Client.Tests.Clusters;
@@ -14,7 +15,7 @@ namespace Ottla.Client.Tests.Consuming;
 public sealed class LogTruncationTests
 {
     private static readonly TopicPartition Partition = new("t", 0);
-    private static readonly ClientOptions Options = new() { BootstrapServers = [new("scripted", 1)] };
+    private readonly ConcurrentQueue<string> _warnings = [];
     private readonly ManualTime _time = new();
     private readonly ScriptedCluster _cluster;
 
@@ -58,6 +59,7 @@ public sealed class LogTruncationTests
             [(1, -1), (3, 5), (1, 4), (2, 6)],
             _cluster.Fetches.Take(4).Select(f => (f.FetchOffset, f.LastFetchedEpoch))
         );
+        Assert.Matches("^t-0 was read up to offset 3, .* continues at offset 1", Assert.Single(_warnings));
     }
 
     [Fact]
@@ -76,7 +78,7 @@ public sealed class LogTruncationTests
     private Consumer Consumer(AutoOffsetReset policy)
     {
         var consumer = new Consumer(
-            Options,
+            new ClientOptions { BootstrapServers = [new("scripted", 1)], Waiting = _warnings.Enqueue },
             new ConsumerOptions { AutoOffsetReset = policy },
             new(_cluster, _time, new Random(1))
         );

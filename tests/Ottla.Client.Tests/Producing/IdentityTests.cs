@@ -46,4 +46,32 @@ public sealed class IdentityTests
         );
         Assert.Equal(7, (await sending).Offset.Value);
     }
+
+    [Fact]
+    public async Task A_refused_batch_does_not_make_later_ones_wait_for_InitProducerId()
+    {
+        var (initCount, produceCount) = (0, 0);
+        var cluster = new ScriptedCluster(
+            (_, header) =>
+            {
+                if (header.ApiKey == ApiKey.InitProducerId)
+                    return new InitProducerIdResponse { ProducerId = ++initCount };
+                var error = ++produceCount == 1 ? ErrorCode.InvalidRecord : ErrorCode.None;
+                return new ProduceResponse
+                {
+                    Responses = [new() { Name = "t", PartitionResponses = [new() { ErrorCode = error }] }],
+                };
+            }
+        );
+        await using var producer = new Producer(
+            new ClientOptions { BootstrapServers = [new("scripted", 1)] },
+            new ProducerOptions { LingerMs = 0 },
+            new(cluster, new ManualTime(), new Random(1))
+        );
+        var record = new ProducerRecord("t") { Value = "v"u8.ToArray() };
+        var cancellation = TestContext.Current.CancellationToken;
+        await Assert.ThrowsAsync<BrokerException>(async () => await producer.Send(record, cancellation));
+        await producer.Send(record, cancellation);
+        Assert.Equal(1, initCount);
+    }
 }

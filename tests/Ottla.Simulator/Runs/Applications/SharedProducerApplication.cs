@@ -23,8 +23,8 @@ internal sealed class SharedProducerApplication(Simulation simulation, ClientMac
     /// <summary>A flush also waits for a full buffer, which takes about five round trips.</summary>
     private const int FlushMsMax = 2 * ClientMachine.ProgressMsMax;
 
-    /// <summary>After a refused batch, the producer requests a new ID on the connection that Metadata uses.</summary>
-    private static readonly ApiKey[] _neededApis = [ApiKey.Produce, ApiKey.InitProducerId, ApiKey.Metadata];
+    /// <summary>Only a fault of Produce excuses a wait.</summary>
+    private static readonly ApiKey[] _faultyApis = [ApiKey.Produce, ApiKey.InitProducerId, ApiKey.Metadata];
 
     private readonly List<string> _quietValues = [];
     private readonly List<Task> _quietSends = [];
@@ -48,7 +48,7 @@ internal sealed class SharedProducerApplication(Simulation simulation, ClientMac
             await producer.SendAsync(topic, "key", "first");
         _quietValues.Add("first");
         await Task.WhenAll([
-            machine.Faults.Run(_neededApis, end),
+            machine.Faults.Run(_faultyApis, end),
             LoadInBulk(producer, end),
             Repeat(() => SendQuietly(producer), pauseMsMax: 1_000, end),
             Repeat(() => SendRefused(producer), pauseMsMax: 8_000, end),
@@ -118,7 +118,7 @@ internal sealed class SharedProducerApplication(Simulation simulation, ClientMac
         while (await Task.WhenAny(call, simulation.Delay(ClientMachine.RoundTripMs)) != call)
         {
             var waitedMs =
-                (simulation.Now - Math.Max(startedAt, machine.Faults.DisturbedUntil(_neededApis)))
+                (simulation.Now - Math.Max(startedAt, machine.Faults.DisturbedUntil(ApiKey.Produce)))
                 / Simulation.TicksPerMs;
             if (waitedMs > limitMs)
                 simulation.ReportViolation($"{what} still waits after {waitedMs} ms");
