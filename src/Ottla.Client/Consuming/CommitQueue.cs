@@ -13,8 +13,8 @@ namespace Ottla.Client.Consuming;
 /// </summary>
 /// <remarks>
 /// Only the polling thread calls it. A commit copies what it needs from the assignment when it is queued, and touches
-/// no state of the consumer afterwards. The callers bound the queue, because no automatic commit starts unless it is
-/// empty.
+/// no state of the consumer afterwards. Explicit commits that wait for the same request in flight are merged, so the
+/// queue stays short even if the application commits each record without awaiting that.
 /// </remarks>
 /// <param name="currentMembership">Returns null until the consumer subscribes. Any thread may call it.</param>
 internal sealed class CommitQueue(
@@ -32,6 +32,9 @@ internal sealed class CommitQueue(
     private readonly TimeProvider _time = cluster.Platform.Time;
     private int _revocationCount;
 
+    /// <summary>The latest commit with retries, unless one without retries was queued behind it.</summary>
+    private (QueuedCommit Commit, Task Sending)? _last;
+
     /// <summary>Completes when all queued commits have ended. It never faults.</summary>
     public Task Idle { get; private set; } = Task.CompletedTask;
 
@@ -46,6 +49,8 @@ internal sealed class CommitQueue(
         CancellationToken cancellation
     )
     {
+        if (cancellation.IsCancellationRequested)
+            return Task.FromCanceled(cancellation);
         var commit = new QueuedCommit(
             offsets.ToDictionary(
                 entry => entry.Key,
@@ -54,17 +59,21 @@ internal sealed class CommitQueue(
             offsets.Keys.ToDictionary(
                 partition => partition,
                 partition => assigned.GetValueOrDefault(partition)?.TopicId
-            ),
-            Idle
+            )
         )
         {
+            EarlierCommits = Idle,
             Identity = CurrentIdentity,
             RevocationCount = _revocationCount,
             IsOfAssignedPartitions = offsets.Keys.All(assigned.ContainsKey),
         };
-        var sending = withRetries ? SendWithRetries(commit, cancellation) : SendOnce(commit, cancellation);
+        if (withRetries && _last is { } last && last.Commit.TryMerge(commit))
+            return last.Commit.Await(last.Sending, cancellation);
+
+        var sending = withRetries ? SendWithRetries(commit, commit.Abandoned) : SendOnce(commit, commit.Abandoned);
+        _last = withRetries ? (commit, sending) : null;
         Idle = WhenEnded(Idle, sending);
-        return sending;
+        return commit.Await(sending, cancellation);
     }
 
     /// <summary>
@@ -94,6 +103,11 @@ internal sealed class CommitQueue(
                 when (!deadline.Passed && MayGetNewGeneration(commit, refused.Code, retries))
             {
                 await deadline.Pause(GenerationBackoff, cancellation).ConfigureAwait(false);
+            }
+            finally
+            {
+                // A commit can time out before its turn, and no later one may join it then.
+                commit.Seal();
             }
         }
 
@@ -128,6 +142,7 @@ internal sealed class CommitQueue(
     private async Task SendOnce(QueuedCommit commit, CancellationToken cancellation)
     {
         await commit.EarlierCommits.WaitAsync(cancellation).ConfigureAwait(false);
+        commit.Seal();
         var startedAt = _time.GetTimestamp();
         try
         {
@@ -168,18 +183,4 @@ internal sealed class CommitQueue(
     /// </summary>
     private LeaderEpoch EpochBefore(TopicPartition partition, Offset offset) =>
         assigned.TryGetValue(partition, out var state) && state.Position == offset ? state.Epoch : LeaderEpoch.None;
-
-    private sealed record QueuedCommit(
-        Dictionary<TopicPartition, CommittedOffset> Offsets,
-        Dictionary<TopicPartition, Uuid?> TopicIds,
-        Task EarlierCommits
-    )
-    {
-        /// <summary>The identity of the last attempt.</summary>
-        public required MemberIdentity Identity { get; set; }
-
-        public required int RevocationCount { get; init; }
-
-        public required bool IsOfAssignedPartitions { get; init; }
-    }
 }

@@ -207,7 +207,8 @@ public sealed class Consumer : IAsyncDisposable
     /// committed.
     /// </remarks>
     /// <param name="timeoutMs">
-    /// How long to wait. With 0, a consumer that cannot fetch yet still waits for its metadata and start offsets.
+    /// How long to wait. With 0, a consumer that cannot fetch yet still waits for its metadata and start offsets. A
+    /// poll without records also waits up to one second longer for the positions of new or moved partitions.
     /// </param>
     /// <exception cref="BrokerException">An error that is not retriable, such as a missing permission.</exception>
     public async ValueTask<IReadOnlyList<ConsumedRecord>> Poll(int timeoutMs, CancellationToken cancellation = default)
@@ -293,8 +294,6 @@ public sealed class Consumer : IAsyncDisposable
     /// <summary>The membership has ended, and other members may already own the assigned partitions.</summary>
     internal bool HasLostPartitions => _membership?.HasLostPartitions == true;
 
-    internal bool HasCommitInFlight => _commits is { Idle.IsCompleted: false };
-
     /// <summary>Replaces a manual assignment. A partition that stays keeps its position, seek and records.</summary>
     internal void Reassign(IReadOnlyCollection<TopicPartition> partitions)
     {
@@ -321,6 +320,30 @@ public sealed class Consumer : IAsyncDisposable
         finally
         {
             _membership?.SetPolling(false);
+        }
+    }
+
+    /// <summary>
+    /// Waits briefly for the positions of partitions that were just assigned or moved, so that a commit includes them.
+    /// It does not throw. The next poll repeats a lookup that has failed, and reports its error.
+    /// </summary>
+    internal async Task AwaitNewPositions(CancellationToken cancellation)
+    {
+        try
+        {
+            while (_metadata.HasMetadata && !_positions.AreAllKnown && !cancellation.IsCancellationRequested)
+            {
+                UpdatePositions();
+                if (!_positions.IsNewPositionExpected())
+                    return;
+                var pause = TimeSpan.FromMilliseconds(MetadataRefresher.BackoffMs);
+                Task lookupEnded = Task.WhenAny(_positions.InFlight).WaitAsync(pause, _platform.Time, cancellation);
+                await lookupEnded.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+        catch (BrokerException)
+        {
+            // The other partitions can still be committed.
         }
     }
 
@@ -405,9 +428,10 @@ public sealed class Consumer : IAsyncDisposable
             var hasUnfetchablePartitions = _fetcher.SendFetches(_assigned.Values, _closed.Token);
             if (hasUnfetchablePartitions)
                 _metadata.Request();
-            if (records.Count > 0 || deadline.Passed)
+            if (records.Count > 0 || (deadline.Passed && !_positions.IsNewPositionExpected()))
                 return records;
-            await WaitForActivity(deadline, backpressureRelieved, cancellation).ConfigureAwait(false);
+            var waitsUntil = deadline.Passed ? Deadline.In(_platform.Time, MetadataRefresher.BackoffMs) : deadline;
+            await WaitForActivity(waitsUntil, backpressureRelieved, cancellation).ConfigureAwait(false);
         }
     }
 
@@ -511,6 +535,11 @@ public sealed class Consumer : IAsyncDisposable
             await TryRejoin(deadline, cancellation).ConfigureAwait(false);
         _positions.ResetRecreatedPartitions(OnPartitionRecreated);
         _committer?.CommitIfDue(isAssignedManually: _subscription is null, _closed.Token);
+        UpdatePositions();
+    }
+
+    private void UpdatePositions()
+    {
         if (_positions.CollectLookups())
             _metadata.Request();
         if (_metadata.HasMetadata)
@@ -634,8 +663,11 @@ public sealed class Consumer : IAsyncDisposable
         await AwaitCommits(cancellation).ConfigureAwait(false);
         try
         {
-            if (_committer is not null && !HasLostPartitions)
+            if (_options.AutoCommit && _committer is not null && !HasLostPartitions)
+            {
+                await AwaitNewPositions(cancellation).ConfigureAwait(false);
                 await _committer.CommitNow(cancellation).ConfigureAwait(false);
+            }
         }
         catch (BrokerException refused) when (!refused.Code.IsRetriable())
         {

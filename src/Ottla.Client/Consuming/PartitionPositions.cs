@@ -23,6 +23,8 @@ internal sealed class PartitionPositions(
     TimeProvider time
 )
 {
+    private const int NewPositionWaitMs = 1_000;
+
     private readonly List<PositionLookup> _lookups = [];
     private readonly RetryNotifier _retryNotifier = new(cluster.Options.Waiting, time);
 
@@ -46,7 +48,7 @@ internal sealed class PartitionPositions(
             {
                 state.Lookup = null;
                 var found = lookup.ResultOf(state.Partition);
-                Apply(state, found, lookup.IsOfCommittedOffsets);
+                Apply(state, found);
                 if (failure is null || failure.Code.IsRetriableInPoll())
                     failure = found.Failure ?? failure;
             }
@@ -78,19 +80,42 @@ internal sealed class PartitionPositions(
             .ToList();
         if (due.Count == 0)
             return;
-        var mayHaveCommitted = due.FindAll(state => state.RequestedStart is null && !state.HasNoCommittedOffset);
-        if (groupOffsets is not null && mayHaveCommitted.Count > 0)
-            Track(PositionLookup.OfCommittedOffsets(mayHaveCommitted, groupOffsets, closed));
-
-        var remaining = due.FindAll(state => state.Lookup is null);
-        foreach (var ofLeader in remaining.GroupBy(state => cluster.Metadata.Partition(state.Partition)?.Leader))
+        var starts = due.ToDictionary(state => state.Partition, StartOf);
+        var mayHaveCommitted = due.FindAll(MayHaveCommittedOffset).ConvertAll(state => state.Partition);
+        var fetchingCommitted =
+            mayHaveCommitted.Count > 0 ? PositionLookup.FetchCommitted(mayHaveCommitted, groupOffsets!, closed) : null;
+        var groups = due.GroupBy(state =>
+            (cluster.Metadata.Partition(state.Partition)?.Leader, NeedsCoordinator: MayHaveCommittedOffset(state))
+        );
+        foreach (var group in groups)
         {
-            var timestamps = ofLeader.ToDictionary(
-                state => state.Partition,
-                state => (state.RequestedStart ?? InitialPosition(state.Partition)).Timestamp
+            var results = PositionLookup.Find(
+                group.Key.NeedsCoordinator ? fetchingCommitted : null,
+                group.ToDictionary(state => state.Partition, state => starts[state.Partition]),
+                cluster,
+                options.IsolationLevel,
+                closed
             );
-            Track(PositionLookup.OfTimestamps([.. ofLeader], timestamps, cluster, options.IsolationLevel, closed));
+            Track(new PositionLookup([.. group], results));
         }
+    }
+
+    /// <summary>
+    /// Returns whether a caller that needs all positions should still wait for one. That holds only for a partition's
+    /// first attempt and for <see cref="NewPositionWaitMs"/>, so that an unavailable partition delays the caller once.
+    /// </summary>
+    public bool IsNewPositionExpected()
+    {
+        var isExpected = false;
+        foreach (var state in assigned.Values)
+        {
+            if (state.Position is not null || state.LookupBackoff is not null)
+                continue;
+            state.PositionExpectedUntil ??= Deadline.In(time, NewPositionWaitMs);
+            isExpected |= !state.PositionExpectedUntil.Value.Passed;
+        }
+
+        return isExpected;
     }
 
     /// <summary>Applies <c>auto.offset.reset</c> to a partition whose position is not in its log.</summary>
@@ -173,6 +198,17 @@ internal sealed class PartitionPositions(
             ),
         };
 
+    private bool MayHaveCommittedOffset(PartitionState state) =>
+        groupOffsets is not null && state.RequestedStart is null && !state.HasNoCommittedOffset;
+
+    /// <summary>Returns null if only a committed offset can give the partition a position.</summary>
+    private StartAt? StartOf(PartitionState state)
+    {
+        if (options.AutoOffsetReset == AutoOffsetReset.None && MayHaveCommittedOffset(state))
+            return null;
+        return state.RequestedStart ?? InitialPosition(state.Partition);
+    }
+
     private bool IsAssigned(PartitionState state) => assigned.GetValueOrDefault(state.Partition) == state;
 
     private void Track(PositionLookup lookup)
@@ -182,7 +218,7 @@ internal sealed class PartitionPositions(
             state.Lookup = lookup.Results;
     }
 
-    private void Apply(PartitionState state, FoundPosition found, bool isCommittedOffset)
+    private void Apply(PartitionState state, FoundPosition found)
     {
         Invariant.That(state.Position is null);
         if (found.Failure is not null)
@@ -194,18 +230,14 @@ internal sealed class PartitionPositions(
         {
             state.Position = offset;
             state.Epoch = found.Epoch;
-            if (isCommittedOffset)
+            if (found.IsCommitted)
                 state.Committed = offset;
             WarnAboutReset(state, offset);
         }
-        else if (isCommittedOffset)
-        {
-            state.HasNoCommittedOffset = true;
-        }
         else
         {
-            // All records are older than the timestamp, so the next lookup is for the end offset.
-            state.RequestedStart = StartAt.Latest;
+            state.HasNoCommittedOffset = true;
+            state.LookupBackoff = Deadline.In(time, MetadataRefresher.BackoffMs);
         }
     }
 

@@ -43,6 +43,9 @@ internal sealed class PartitionState(TopicPartition partition, StartAt? start)
     /// <summary>The end of the retry backoff after a failed lookup.</summary>
     public Deadline? LookupBackoff { get; set; }
 
+    /// <summary>Until when an empty poll or a commit waits for the first lookup. Null until one has waited.</summary>
+    public Deadline? PositionExpectedUntil { get; set; }
+
     /// <summary>The position that was out of range, until the reset policy has replaced it.</summary>
     public Offset? OutOfRangeOffset { get; set; }
 
@@ -103,6 +106,7 @@ internal sealed class PartitionState(TopicPartition partition, StartAt? start)
         (Position, Epoch) = (to.Offset, LeaderEpoch.None);
         RequestedStart = to;
         Lookup = null;
+        LookupBackoff = PositionExpectedUntil = null;
         OutOfRangeOffset = null;
         DropFetched();
     }

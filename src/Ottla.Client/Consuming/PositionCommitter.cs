@@ -35,8 +35,6 @@ internal sealed class PositionCommitter(
     /// <exception cref="BrokerException">The commit has failed.</exception>
     public async Task CommitNow(CancellationToken cancellation)
     {
-        if (!timer.IsEnabled)
-            return;
         if (_pending is { IsCompletedSuccessfully: false })
             ForgetCommittedOffsets();
         _pending = null;

@@ -8,33 +8,24 @@ namespace Ottla.Client.Consuming;
 internal readonly record struct FoundPosition(Offset? Offset, LeaderEpoch Epoch, BrokerException? Failure = null)
 {
     public static FoundPosition None => new(Offset: null, LeaderEpoch.None);
+
+    public bool IsCommitted { get; init; }
+
+    public bool IsNone => Offset is null && Failure is null;
 }
 
-/// <summary>One request for the positions of some partitions. It runs in the background and changes nothing.</summary>
-/// <param name="IsOfCommittedOffsets">Whether it goes to the group's coordinator, and not to a leader.</param>
-/// <param name="Results">Has an entry for each partition, unless the whole request has failed.</param>
+/// <summary>Finds the positions of some partitions of one leader. It runs in the background and changes nothing.</summary>
+/// <remarks>
+/// Its requests follow each other without a poll in between. The end of a partition would otherwise be looked up only
+/// after the application has processed other records, and the consumer would skip what was written meanwhile.
+/// </remarks>
+/// <param name="Results">Has an entry for each partition, unless a whole request has failed.</param>
 internal sealed record PositionLookup(
     List<PartitionState> States,
-    bool IsOfCommittedOffsets,
     Task<Dictionary<TopicPartition, FoundPosition>> Results
 )
 {
-    public static PositionLookup OfCommittedOffsets(
-        List<PartitionState> states,
-        GroupOffsets group,
-        CancellationToken closed
-    ) => new(states, IsOfCommittedOffsets: true, FetchCommitted(states.ConvertAll(s => s.Partition), group, closed));
-
-    /// <param name="timestamps">ListOffsets also takes "earliest" and "latest" as special timestamps.</param>
-    public static PositionLookup OfTimestamps(
-        List<PartitionState> states,
-        Dictionary<TopicPartition, long> timestamps,
-        Cluster cluster,
-        IsolationLevel isolation,
-        CancellationToken closed
-    ) => new(states, IsOfCommittedOffsets: false, ListOffsets(timestamps, cluster, isolation, closed));
-
-    /// <summary>Returns a partition's result. The request must have ended.</summary>
+    /// <summary>Returns a partition's result. The lookup must have ended.</summary>
     public FoundPosition ResultOf(TopicPartition partition) =>
         Results.Exception?.InnerException is BrokerException failure
             ? FoundPosition.None with
@@ -43,7 +34,7 @@ internal sealed record PositionLookup(
             }
             : Results.GetAwaiter().GetResult()[partition];
 
-    private static async Task<Dictionary<TopicPartition, FoundPosition>> FetchCommitted(
+    public static async Task<Dictionary<TopicPartition, FoundPosition>> FetchCommitted(
         List<TopicPartition> partitions,
         GroupOffsets group,
         CancellationToken closed
@@ -54,21 +45,46 @@ internal sealed record PositionLookup(
         var committed = await group.FetchCommitted(partitions, closed, details).ConfigureAwait(false);
         var results = partitions.ToDictionary(partition => partition, _ => FoundPosition.None);
         foreach (var (partition, commit) in committed)
-            results[partition] = new FoundPosition(commit.Offset, commit.LeaderEpoch);
+            results[partition] = new FoundPosition(commit.Offset, commit.LeaderEpoch) { IsCommitted = true };
         foreach (var partition in details.UnstablePartitions)
             results[partition] = FoundPosition.None with { Failure = group.UnstableOffsetsError() };
         return results;
     }
 
-    private static async Task<Dictionary<TopicPartition, FoundPosition>> ListOffsets(
-        Dictionary<TopicPartition, long> timestamps,
+    /// <param name="fetchingCommitted">Its offsets take precedence. Null if the partitions have none.</param>
+    /// <param name="starts">A partition without one gets only its committed offset.</param>
+    public static async Task<Dictionary<TopicPartition, FoundPosition>> Find(
+        Task<Dictionary<TopicPartition, FoundPosition>>? fetchingCommitted,
+        Dictionary<TopicPartition, StartAt?> starts,
         Cluster cluster,
         IsolationLevel isolation,
         CancellationToken closed
     )
     {
-        var found = await OffsetFinder.ListOffsets(cluster, timestamps, isolation, closed).ConfigureAwait(false);
-        return found.ToDictionary(entry => entry.Key, entry => ToPosition(entry.Key, entry.Value));
+        var committed = fetchingCommitted is null ? [] : await fetchingCommitted.ConfigureAwait(false);
+        var results = starts.Keys.ToDictionary(
+            partition => partition,
+            partition => committed.GetValueOrDefault(partition, FoundPosition.None)
+        );
+        var timestamps = starts
+            .Where(start => start.Value is not null && results[start.Key].IsNone)
+            .ToDictionary(start => start.Key, start => start.Value!.Value.Timestamp);
+
+        // A time after all records means the end. That is listed first, so that no record can arrive in between.
+        var timed = timestamps.Where(entry => entry.Value >= 0);
+        var ends = await ListOffsets(timed.ToDictionary(entry => entry.Key, _ => StartAt.Latest.Timestamp))
+            .ConfigureAwait(false);
+        foreach (var (partition, found) in await ListOffsets(timestamps).ConfigureAwait(false))
+            results[partition] = found.IsNone ? ends.GetValueOrDefault(partition, found) : found;
+        return results;
+
+        async Task<Dictionary<TopicPartition, FoundPosition>> ListOffsets(Dictionary<TopicPartition, long> requested)
+        {
+            if (requested.Count == 0)
+                return [];
+            var found = await OffsetFinder.ListOffsets(cluster, requested, isolation, closed).ConfigureAwait(false);
+            return found.ToDictionary(entry => entry.Key, entry => ToPosition(entry.Key, entry.Value));
+        }
     }
 
     private static FoundPosition ToPosition(TopicPartition partition, FoundOffset found)

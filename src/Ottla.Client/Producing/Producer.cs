@@ -153,7 +153,7 @@ public sealed class Producer : IAsyncDisposable
     /// </summary>
     private bool TryEnqueue(ProducerRecord record, IDeliveryObserver observer)
     {
-        if (_transactions is not null || _sender.FatalError is not null || Admission.IsClosing)
+        if (_transactions is not null || _sender.FatalError is not null)
             return false;
         var mustWaitForEarlierSend = _blockedSends.LastPendingSend(record.Topic) is not null;
         if (mustWaitForEarlierSend)
@@ -203,6 +203,7 @@ public sealed class Producer : IAsyncDisposable
                 ErrorCode.UnknownTopicOrPartition,
                 $"Topic {record.Topic} has no partition {partition}; it has {topic.Partitions.Count}"
             );
+        _transactions?.ThrowIfAborting();
         await _accumulator.Add(record, observer, topic, size, generation, deadline, cancellation).ConfigureAwait(false);
         // The sender may have stopped during the waits above, and would then never complete this record.
         _sender.FailQueuedBatchesIfStopped();
@@ -283,13 +284,8 @@ public sealed class Producer : IAsyncDisposable
         // Throws for a non-transactional producer before any record is discarded.
         var transactions = RequiredTransactions;
         cancellation.ThrowIfCancellationRequested();
-        transactions.StopSends();
-        _sender.FailQueuedBatches(
-            new BrokerException(
-                ErrorCode.TransactionAbortable,
-                "The transaction was aborted before the record was sent"
-            )
-        );
+        transactions.BeginAbort();
+        _sender.FailQueuedBatches(ProducerTransactions.AbortedError());
         await Flush(cancellation).ConfigureAwait(false);
         await transactions.End(commit: false, cancellation).ConfigureAwait(false);
     }
@@ -303,7 +299,7 @@ public sealed class Producer : IAsyncDisposable
     /// </summary>
     internal async ValueTask Close(CancellationToken flushCancellation)
     {
-        if (!Admission.BeginClose())
+        if (!_accumulator.BeginClose())
             return;
         await Flush(flushCancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _telemetryReporter.DisposeAsync().ConfigureAwait(false);

@@ -55,6 +55,7 @@ internal sealed class RecordAccumulator
     private TaskCompletionSource? _emptied;
     private int _availableBytes;
     private int _incompleteRecords;
+    private volatile bool _isClosing;
 
     /// <param name="rackOf">Returns the rack of a broker.</param>
     public RecordAccumulator(ProducerOptions options, NetworkPlatform platform, Func<int, string?> rackOf)
@@ -75,6 +76,8 @@ internal sealed class RecordAccumulator
                 return _senderWakeUp.Task;
         }
     }
+
+    public bool IsClosing => _isClosing;
 
     /// <summary>Whether any record is queued or in flight.</summary>
     public bool HasIncompleteRecords
@@ -138,10 +141,11 @@ internal sealed class RecordAccumulator
             }
         }
 
-        AppendToBatch(record, observer, topic, size, generation);
+        var isAppended = TryAppendToBatch(record, observer, topic, size, generation);
+        Invariant.That(isAppended);
     }
 
-    /// <summary>Appends a record to a batch if buffer space is available now.</summary>
+    /// <summary>Appends a record to a batch if buffer space is available now, and no close has begun.</summary>
     public bool TryAdd(ProducerRecord record, IDeliveryObserver observer, TopicMetadata topic, int size)
     {
         lock (_lock)
@@ -150,8 +154,21 @@ internal sealed class RecordAccumulator
                 return false;
         }
 
-        AppendToBatch(record, observer, topic, size, generation: null);
-        return true;
+        if (TryAppendToBatch(record, observer, topic, size, generation: null))
+            return true;
+        ReleaseBufferSpace(size + RecordOverheadBytes);
+        return false;
+    }
+
+    /// <summary>Makes <see cref="TryAdd"/> refuse records. Returns false if that was done before.</summary>
+    public bool BeginClose()
+    {
+        lock (_lock)
+        {
+            var wasClosing = _isClosing;
+            _isClosing = true;
+            return !wasClosing;
+        }
     }
 
     public void WakeSender()
@@ -377,8 +394,11 @@ internal sealed class RecordAccumulator
 
     private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <param name="generation">The generation in which the send began, or null if it has not waited.</param>
-    private void AppendToBatch(
+    /// <param name="generation">
+    /// The generation in which the send began, or null if it has not waited. No flush knows such a send, so it is
+    /// refused once a close has begun.
+    /// </param>
+    private bool TryAppendToBatch(
         ProducerRecord record,
         IDeliveryObserver observer,
         TopicMetadata topic,
@@ -390,6 +410,8 @@ internal sealed class RecordAccumulator
         var partition = _partitioner.ChoosePartition(record, topic);
         lock (_lock)
         {
+            if (generation is null && _isClosing)
+                return false;
             var queue = GetOrCreateQueue(record.Topic, partition);
             var wasEmpty = queue.IsEmpty;
             var filledBatch = queue.Add(
@@ -404,6 +426,7 @@ internal sealed class RecordAccumulator
             // nothing for the sender.
             if (wasEmpty || filledBatch || generation is { IsFlushing: true })
                 _senderWakeUp.TrySetResult();
+            return true;
         }
     }
 

@@ -12,13 +12,6 @@ namespace Ottla.Client.Producing;
 /// </remarks>
 internal sealed class SendAdmission(RecordAccumulator accumulator, ProducerTransactions? transactions)
 {
-    private int _isClosing;
-
-    public bool IsClosing => Volatile.Read(ref _isClosing) != 0;
-
-    /// <summary>Refuses all further sends. Returns false if that was done before.</summary>
-    public bool BeginClose() => Interlocked.Exchange(ref _isClosing, 1) == 0;
-
     /// <summary>
     /// Runs the steps that queue a record. If they throw, the open transaction fails, because the caller may not await
     /// the send and would then commit without its record.
@@ -29,7 +22,7 @@ internal sealed class SendAdmission(RecordAccumulator accumulator, ProducerTrans
         var isAdmitted = false;
         try
         {
-            ObjectDisposedException.ThrowIf(IsClosing, typeof(Producer));
+            ObjectDisposedException.ThrowIf(accumulator.IsClosing, typeof(Producer));
             transactions?.ThrowIfNotOpen();
             isAdmitted = true;
             await send(generation).ConfigureAwait(false);

@@ -26,6 +26,39 @@ public sealed class SharedProducerTests : OwnClusterTests
         Assert.False(send.IsCompleted);
     }
 
+    [Fact]
+    public async Task A_second_close_ends_only_after_the_first()
+    {
+        await CreateTopics("t");
+        var producer = NewProducer();
+        using var held = Broker.Faults.DelayNext("Produce", Forever, topic: "t");
+        await producer.EnqueueAsync("t", "k", "v");
+        var first = producer.CloseAsync(Forever, Stop.Token);
+        var second = producer.CloseAsync(Forever, Stop.Token);
+        await held.WaitAsync();
+        Assert.False(second.IsCompleted);
+        held.Dispose();
+        await Task.WhenAll(first, second);
+    }
+
+    [Fact]
+    public async Task An_abort_fails_a_send_in_its_serializer()
+    {
+        await CreateTopics("t");
+        var serializer = new HeldSerializer();
+        var producer = NewProducer(options => (options.ValueSerializer, options.TransactionalId) = (serializer, "x"));
+        var transaction = await producer.BeginTransactionAsync();
+        var send = producer.SendAsync("t", "held");
+        var abort = transaction.AbortAsync(Stop.Token);
+        serializer.Release.SetResult();
+        await abort;
+        Assert.Contains("aborted before", (await Assert.ThrowsAsync<BrokerException>(() => send)).Message);
+
+        transaction = await producer.BeginTransactionAsync();
+        await producer.SendAsync("t", "next");
+        await transaction.CommitAsync(Stop.Token);
+    }
+
     [Theory]
     [InlineData("flush")]
     [InlineData("commit")]

@@ -60,6 +60,99 @@ public sealed class SlowResponseTests : OwnClusterTests
     }
 
     [Fact]
+    public async Task A_close_waits_for_an_explicit_commit()
+    {
+        await Broker.CreateTopicAsync("t");
+        var consumer = Kafka.CreateConsumer<string, string>("g");
+        using var held = Broker.Faults.DelayNext("OffsetCommit", Forever);
+        var commit = consumer.CommitAsync(Offsets(1));
+        await held.WaitAsync();
+        var closing = consumer.CloseAsync(Forever);
+        held.Dispose();
+        await Task.WhenAll(commit, closing);
+        Assert.Equal(1, await Committed());
+    }
+
+    [Fact]
+    public async Task Commits_that_wait_for_the_same_request_share_the_next_one()
+    {
+        await using var client = Patient;
+        var consumer = client.CreateConsumer<string, string>("g", options => options.AutoCommit = false);
+        await using var records = await BeginReading(consumer);
+        using var held = Broker.Faults.DelayNext("OffsetCommit", Forever);
+        var first = consumer.CommitAsync(Offsets(0));
+        await held.WaitAsync();
+        using var later = Broker.Faults.DelayNext("OffsetCommit", TimeSpan.FromMilliseconds(1), count: 100);
+        using var impatient = new CancellationTokenSource();
+        var cancelled = consumer.CommitAsync(Offsets(99), impatient.Token);
+        Task[] commits = [.. Enumerable.Range(1, 50).Select(offset => consumer.CommitAsync(Offsets(offset)))];
+        await impatient.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cancelled);
+        held.Dispose();
+        await Task.WhenAll([first, .. commits]);
+        Assert.Equal((50, 1), (await Committed(), later.Hits));
+    }
+
+    [Fact]
+    public async Task A_failed_commit_does_not_let_an_automatic_one_undo_an_earlier_commit()
+    {
+        var consumer = Kafka.CreateConsumer<string, string>("g", options => options.AutoCommitInterval = Forever);
+        await using var records = await BeginReading(consumer);
+        await consumer.CommitAsync(Offsets(5));
+        Broker.Faults.FailNext("OffsetCommit", "OFFSET_METADATA_TOO_LARGE");
+        await Assert.ThrowsAsync<BrokerException>(() => consumer.CommitAsync(Offsets(6)));
+        await consumer.CloseAsync();
+        Assert.Equal(5, await Committed());
+    }
+
+    [Fact]
+    public async Task A_position_at_the_end_is_found_while_the_application_processes_a_record()
+    {
+        await Broker.CreateTopicAsync("t", 2);
+        await Broker.ProduceAsync(new EmbeddedRecord("t") { Value = "first", Partition = 0 });
+        await using var client = Patient;
+        var consumer = client.CreateConsumer<string, string>("g", options =>
+            (options.AutoOffsetReset, options.AutoCommit) = (KafkaOffsetReset.Latest, false)
+        );
+        consumer.Assign(First, Second);
+        consumer.Seek(First, 0);
+        using var held = Broker.Faults.DelayNext("OffsetFetch", Forever);
+        using var listed = Broker.Faults.DelayNext("ListOffsets", TimeSpan.FromMilliseconds(1), afterProcessing: true);
+        await using var records = consumer.ConsumeAsync(Stop.Token).GetAsyncEnumerator();
+        Assert.True(await records.MoveNextAsync());
+
+        held.Dispose();
+        await listed.WaitAsync();
+        await Broker.ProduceAsync(new EmbeddedRecord("t") { Value = "meanwhile", Partition = 1 });
+        Assert.True(await records.MoveNextAsync());
+        Assert.Equal("meanwhile", records.Current.Value);
+    }
+
+    [Fact]
+    public async Task A_cooperative_member_keeps_its_partitions_if_a_rebalance_interrupts_its_sync()
+    {
+        await using var client = NewClient(options =>
+            options.Properties["partition.assignment.strategy"] = "cooperative-sticky"
+        );
+        var consumer = client.CreateConsumer<string, string>("g", options => options.AutoCommit = false);
+        await using var records = await BeginReading(consumer);
+        await Broker.CreateTopicAsync("u");
+        using var held = Broker.Faults.DelayNext("JoinGroup", Forever);
+        consumer.Subscribe("t", "u");
+        var next = records.MoveNextAsync().AsTask();
+        await held.WaitAsync();
+        await Broker.ProduceAsync(new EmbeddedRecord("t") { Value = "1", Partition = 0 });
+        Assert.True(await next);
+
+        // The application holds a record, so no poll can start the second join.
+        var interrupted = Broker.Faults.FailNext("SyncGroup", "REBALANCE_IN_PROGRESS");
+        held.Dispose();
+        await interrupted.WaitAsync();
+        await consumer.CommitAsync(Offsets(2));
+        Assert.Equal(2, await Committed());
+    }
+
+    [Fact]
     public async Task A_close_reports_a_commit_that_never_ends()
     {
         var consumer = Kafka.CreateConsumer<string, string>("g");

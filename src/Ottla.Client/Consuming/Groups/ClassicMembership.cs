@@ -109,23 +109,12 @@ internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options
         _partitionCountsAtJoin = topics;
         try
         {
-            var connection = await coordinator.Connect(cancellation).ConfigureAwait(false);
-            var joined = await SendJoin(connection, [.. topics.Keys], owned, cancellation).ConfigureAwait(false);
-            var mustAssign = joined.Leader == joined.MemberId && !joined.SkipAssignment;
-            var assignments = mustAssign ? await PerformAssignment(joined, cancellation).ConfigureAwait(false) : [];
-            var syncRequest = new SyncGroupRequest
-            {
-                GroupId = _groupId,
-                GenerationId = joined.GenerationId,
-                MemberId = joined.MemberId,
-                GroupInstanceId = options.GroupInstanceId,
-                ProtocolType = ProtocolType,
-                ProtocolName = joined.ProtocolName,
-                Assignments = assignments,
-            };
-            var synced = await connection
-                .SendRequest(Apis.SyncGroup, syncRequest, cancellation, options.MaxPollIntervalMs + JoinSlackMs)
-                .ConfigureAwait(false);
+            var (joined, synced) = await JoinAndSync(topics, owned, cancellation).ConfigureAwait(false);
+
+            // Another rebalance has begun. A cooperative member joins it without waiting for a poll, because its old
+            // generation would make the heartbeats and commits of the partitions that it keeps fail meanwhile.
+            while (_isCooperative && synced.ErrorCode == ErrorCode.RebalanceInProgress)
+                (joined, synced) = await JoinAndSync(topics, owned, cancellation).ConfigureAwait(false);
             ThrowOnGroupError(synced.ErrorCode);
             _identity = new(new MemberIdentity(joined.MemberId, joined.GenerationId, options.GroupInstanceId));
             _generation = joined.GenerationId;
@@ -172,6 +161,32 @@ internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options
     }
 
     private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    private async Task<(JoinGroupResponse Joined, SyncGroupResponse Synced)> JoinAndSync(
+        IReadOnlyDictionary<string, int> topics,
+        IReadOnlyCollection<TopicPartition> owned,
+        CancellationToken cancellation
+    )
+    {
+        var connection = await coordinator.Connect(cancellation).ConfigureAwait(false);
+        var joined = await SendJoin(connection, [.. topics.Keys], owned, cancellation).ConfigureAwait(false);
+        var mustAssign = joined.Leader == joined.MemberId && !joined.SkipAssignment;
+        var assignments = mustAssign ? await PerformAssignment(joined, cancellation).ConfigureAwait(false) : [];
+        var syncRequest = new SyncGroupRequest
+        {
+            GroupId = _groupId,
+            GenerationId = joined.GenerationId,
+            MemberId = joined.MemberId,
+            GroupInstanceId = options.GroupInstanceId,
+            ProtocolType = ProtocolType,
+            ProtocolName = joined.ProtocolName,
+            Assignments = assignments,
+        };
+        var synced = await connection
+            .SendRequest(Apis.SyncGroup, syncRequest, cancellation, options.MaxPollIntervalMs + JoinSlackMs)
+            .ConfigureAwait(false);
+        return (joined, synced);
+    }
 
     private async Task<JoinGroupResponse> SendJoin(
         Connection connection,

@@ -40,6 +40,7 @@ internal sealed class ProducerTransactions(Cluster cluster, ProducerOptions opti
 
     /// <summary>Whether a commit or abort has begun, so that no further send may join the transaction.</summary>
     private bool _isEnding;
+    private volatile bool _isAborting;
     private bool _hasOffsets;
     private bool _isTransactionV2;
 
@@ -112,7 +113,7 @@ internal sealed class ProducerTransactions(Cluster cluster, ProducerOptions opti
             if (_failure is { } failure)
                 throw failure;
             _isOpen = true;
-            _isEnding = false;
+            _isEnding = _isAborting = false;
         }
     }
 
@@ -143,6 +144,22 @@ internal sealed class ProducerTransactions(Cluster cluster, ProducerOptions opti
             return !wasEnding;
         }
     }
+
+    /// <summary>Refuses further sends, and also the earlier ones whose records are not queued yet.</summary>
+    public void BeginAbort()
+    {
+        lock (_lock)
+            _isEnding = _isAborting = true;
+    }
+
+    public void ThrowIfAborting()
+    {
+        if (_isAborting)
+            throw AbortedError();
+    }
+
+    public static BrokerException AbortedError() =>
+        new(ErrorCode.TransactionAbortable, "The transaction was aborted before the record was sent");
 
     /// <summary>Accepts sends again, after a commit was cancelled before its request was sent.</summary>
     public void ResumeSends()

@@ -23,12 +23,12 @@ internal sealed class AutoCommitter(ConsumerState state, ConsumerOptions options
     private Task<BrokerException?>? _periodicCommit;
 
     /// <summary>
-    /// Starts a commit once the interval has passed and no commit is in flight. An authorization error of the previous
+    /// Starts a commit once the interval has passed and the previous one has ended. An authorization error of that
     /// one is thrown. After any other error, the next interval retries.
     /// </summary>
     public void CommitIfDue()
     {
-        if (_periodicCommit is { IsCompleted: false } || state.Consumer.HasCommitInFlight)
+        if (_periodicCommit is { IsCompleted: false })
             return;
         var failure = TakePeriodicCommit()?.GetAwaiter().GetResult();
         if (failure is not null)
@@ -47,6 +47,8 @@ internal sealed class AutoCommitter(ConsumerState state, ConsumerOptions options
     /// <returns>The failure, or null if the commit has succeeded or was not needed.</returns>
     public async Task<BrokerException?> TryCommitPositions(bool withRetries, CancellationToken cancellationToken)
     {
+        if (_timer.IsEnabled)
+            await state.Consumer.AwaitNewPositions(cancellationToken).ConfigureAwait(false);
         var periodic = TakePeriodicCommit();
         if (periodic is { IsCompletedSuccessfully: false } || periodic?.Result is not null)
             _lastCommittedOffsets.Clear();

@@ -9,7 +9,7 @@ namespace Ottla.Client;
 [SuppressMessage(
     "Design",
     "CA1001",
-    Justification = "The source has no timer, and a loop may use its token after the close."
+    Justification = "The sources have no timers, and a loop may use their tokens after the close."
 )]
 internal sealed class ConsumerLifetime
 {
@@ -20,6 +20,7 @@ internal sealed class ConsumerLifetime
     public const int PollTimeoutMs = 200;
 
     private readonly CancellationTokenSource _closing = new();
+    private readonly CancellationTokenSource _closeExpired = new();
     private int _isLooping;
     private int _isClosing;
 
@@ -37,13 +38,16 @@ internal sealed class ConsumerLifetime
             throw new InvalidOperationException(
                 "The consumer is already being read. For parallel loops, create several consumers in the group."
             );
-        return LinkWithClosing(cancellationToken);
+        return CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _closing.Token);
     }
 
     public void EndLoop() => Volatile.Write(ref _isLooping, 0);
 
-    public CancellationTokenSource LinkWithClosing(CancellationToken cancellationToken) =>
-        CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _closing.Token);
+    /// <summary>Returns a source that a close cancels only when its time is up, or when it has ended.</summary>
+    public CancellationTokenSource LinkWithCloseExpiry(CancellationToken cancellationToken) =>
+        CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _closeExpired.Token);
+
+    public void ExpireClose() => _closeExpired.Cancel();
 
     /// <summary>Cancels the running loop. Returns false if closing had already begun.</summary>
     public async Task<bool> BeginClose()

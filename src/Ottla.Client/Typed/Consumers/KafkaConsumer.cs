@@ -214,7 +214,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
     public void SeekToEnd(KafkaPartition partition) => _state.Seek(partition, StartAt.Latest);
 
     public Task CommitAsync(CancellationToken cancellationToken = default) =>
-        Commit(_state.CollectPositionsToCommit, cancellationToken);
+        Commit(FindPositionsToCommit, cancellationToken);
 
     public Task CommitAsync(KafkaRecord<TKey, TValue> record, CancellationToken cancellationToken = default)
     {
@@ -234,7 +234,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
     {
         var protocolOffsets = KafkaPartition.ToProtocol(offsets);
         _state.FinishHeldRecordsBefore(protocolOffsets);
-        return Commit(() => protocolOffsets, cancellationToken);
+        return Commit(_ => new(protocolOffsets), cancellationToken);
     }
 
     public async Task<IReadOnlyDictionary<KafkaPartition, long>> GetPositionsAsync(
@@ -442,27 +442,30 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
         }
     }
 
-    private async Task Commit(Func<Dictionary<TopicPartition, Offset>> getOffsets, CancellationToken cancellationToken)
+    private async Task Commit(
+        Func<CancellationToken, ValueTask<Dictionary<TopicPartition, Offset>>> getOffsets,
+        CancellationToken cancellationToken
+    )
     {
         ThrowIfNoGroup();
         ThrowIfClosingExceptInFinalRevocation();
 
-        // A commit in the final revocation is limited by the timeout of the unsubscribe or close. Any other commit is
-        // cancelled when a close begins.
+        // A commit in the final revocation is limited by the timeout of the unsubscribe or close. A close waits for any
+        // other commit until that timeout.
         using var cancellation = _isClosingUnderlyingConsumer
             ? CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _exclusiveOperationToken)
-            : _lifetime.LinkWithClosing(cancellationToken);
-        Dictionary<TopicPartition, Offset> offsets;
+            : _lifetime.LinkWithCloseExpiry(cancellationToken);
+        CommitsAhead.PendingCommit pending;
         Task commit;
         await _state.EnterExclusive(cancellation.Token).ConfigureAwait(false);
         try
         {
-            offsets = getOffsets();
+            var offsets = await getOffsets(cancellation.Token).ConfigureAwait(false);
             // This commit replaces the last automatic one, so the next automatic commit must not be skipped as
             // unchanged.
             _committer.ForgetCommittedOffsets(offsets.Keys);
-            _state.CommitsAhead.Add(offsets, _state.CollectPositions());
             commit = _state.Consumer.StartCommit(offsets, withRetries: true, cancellation.Token);
+            pending = _state.CommitsAhead.Begin(offsets, _state.CollectPositions());
         }
         finally
         {
@@ -474,11 +477,18 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
         {
             await commit.ConfigureAwait(false);
         }
-        catch (BrokerException)
+        finally
         {
-            _state.CommitsAhead.Remove(offsets.Keys);
-            throw;
+            pending.End(hasSucceeded: commit.IsCompletedSuccessfully);
         }
+    }
+
+    private async ValueTask<Dictionary<TopicPartition, Offset>> FindPositionsToCommit(
+        CancellationToken cancellationToken
+    )
+    {
+        await _state.Consumer.AwaitNewPositions(cancellationToken).ConfigureAwait(false);
+        return _state.CollectPositionsToCommit();
     }
 
     /// <summary>
@@ -495,8 +505,16 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
 
         // The waits of all the client's producers and consumers share one close timeout during shutdown.
         using var shutdownTimer = _context.Shutdown.CountWaitTime();
-        await _state.EnterExclusive(CancellationToken.None).ConfigureAwait(false);
-        return await CloseUnderlyingAndExitExclusive(cancellation.Token).ConfigureAwait(false);
+        using var expiresCommits = cancellation.Token.Register(_lifetime.ExpireClose);
+        try
+        {
+            await _state.EnterExclusive(CancellationToken.None).ConfigureAwait(false);
+            return await CloseUnderlyingAndExitExclusive(cancellation.Token).ConfigureAwait(false);
+        }
+        finally
+        {
+            _lifetime.ExpireClose();
+        }
     }
 
     /// <summary>

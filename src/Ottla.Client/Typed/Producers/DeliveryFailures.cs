@@ -23,7 +23,7 @@ internal sealed class DeliveryFailures(ILogger log)
     /// <summary>The flushes below this number clear nothing, because a later one has already ended.</summary>
     private long _reportedBelow;
 
-    /// <summary>Set during an abort, which discards records on purpose.</summary>
+    /// <summary>Set during an abort, which discards records on purpose. Only waiting flushes report those.</summary>
     public bool AreExpected { get; set; }
 
     /// <summary>The number of the first flush that covers a record which is sent now.</summary>
@@ -34,16 +34,16 @@ internal sealed class DeliveryFailures(ILogger log)
     {
         lock (_lock)
         {
-            if (AreExpected)
-                return;
             foreach (var flush in _flushes)
             {
                 if (flushNumber <= flush.Number)
                     flush.OfEarlierRecords = flush.OfEarlierRecords.Add(topic, error);
-                else
+                else if (!AreExpected)
                     flush.OfLaterRecords = flush.OfLaterRecords.Add(topic, error);
             }
 
+            if (AreExpected)
+                return;
             _unreported = _unreported.Add(topic, error);
             if (_unreported.Count > 1)
                 return;

@@ -55,6 +55,7 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
     private KafkaTransaction? _transaction;
     private bool _areTransactionsInitialized;
     private int _isClosed;
+    private readonly TaskCompletionSource _closeEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public KafkaProducer(
         ClientContext context,
@@ -120,11 +121,25 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
     {
         using var timeoutSource = _context.CreateTimeoutSource(timeout, cancellationToken);
         if (Interlocked.Exchange(ref _isClosed, 1) != 0)
+        {
+            // The first close reports the failures. This one only must not let the application end before it.
+            await _closeEnded
+                .Task.WaitAsync(timeoutSource.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             return;
+        }
 
         // The producers and consumers that close during one shutdown share one timeout, which this wait uses up.
         using var shutdownTimer = _context.Shutdown.CountWaitTime(_closesAtShutdown);
-        await _producer.Close(timeoutSource.Token).ConfigureAwait(false);
+        try
+        {
+            await _producer.Close(timeoutSource.Token).ConfigureAwait(false);
+        }
+        finally
+        {
+            _closeEnded.SetResult();
+        }
+
         _context.Unregister(this);
         if (_unawaitedFailures.Take() is { } failure)
             throw failure;
@@ -144,16 +159,17 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
         CancellationToken cancellationToken
     )
     {
+        ObjectDisposedException.ThrowIf(IsClosed, this);
+
+        // An ended transaction stays in this field until the next one begins, which this send must not fail.
+        if (_transaction is { HasStartedCommitOrAbort: true })
+            throw new InvalidOperationException(
+                "A transactional producer can only send inside a transaction: call BeginTransactionAsync."
+            );
         try
         {
             ArgumentNullException.ThrowIfNull(message);
             ArgumentException.ThrowIfNullOrEmpty(message.Topic);
-            ObjectDisposedException.ThrowIf(IsClosed, this);
-            // An ended transaction stays in this field until the next one begins.
-            if (_transaction is { HasStartedCommitOrAbort: true })
-                throw new InvalidOperationException(
-                    "A transactional producer can only send inside a transaction: call BeginTransactionAsync."
-                );
             var send = new SendCall(message, result, _unawaitedFailures.NextFlushNumber);
             var previousSend = _sendsInPreparation.LastPendingSend(message.Topic);
             // A current span needs the slow path even without listeners, because its context goes into the headers.

@@ -56,7 +56,15 @@ internal sealed class KafkaTransaction(
         ThrowIfEnded();
         if (HasStartedCommitOrAbort)
             throw new InvalidOperationException("The transaction is already being committed or aborted.");
-        return producer.SendOffsets(KafkaPartition.ToProtocol(offsets), group, cancellationToken);
+        try
+        {
+            return producer.SendOffsets(KafkaPartition.ToProtocol(offsets), group, cancellationToken);
+        }
+        catch (ArgumentException invalid)
+        {
+            producer.Admission.OnInvalidSend(invalid);
+            throw;
+        }
     }
 
     public async Task CommitAsync(CancellationToken cancellationToken = default)
