@@ -16,7 +16,8 @@ namespace Ottla.Broker.Fetching;
 /// A request reads only the active partitions. Partitions that returned data move to the end, so that none starves with
 /// a small `max.bytes`.
 /// </remarks>
-internal sealed class FetchSession(int id, bool usesTopicIds, long created, bool isFollower = false)
+/// <param name="replicaId">The follower's broker ID, or a negative number for a consumer.</param>
+internal sealed class FetchSession(int id, bool usesTopicIds, long created, int replicaId)
 {
     private readonly Dictionary<FetchKey, FetchEntry> _entriesByKey = [];
 
@@ -28,7 +29,12 @@ internal sealed class FetchSession(int id, bool usesTopicIds, long created, bool
 
     public bool UsesTopicIds => usesTopicIds;
 
-    public bool IsFollower => isFollower;
+    public int ReplicaId => replicaId;
+
+    public bool IsFollower => replicaId >= 0;
+
+    /// <summary>Whether the client has sent an incremental fetch, and so has received the session's ID.</summary>
+    public bool WasContinued { get; private set; }
 
     /// <summary>The epoch that the next request must carry.</summary>
     public int NextEpoch { get; private set; } = 1;
@@ -52,10 +58,18 @@ internal sealed class FetchSession(int id, bool usesTopicIds, long created, bool
     public void AdvanceEpoch(long timestamp)
     {
         LastUsedTimestamp = timestamp;
+        WasContinued = true;
 
         // The epoch wraps to 1, because 0 requests a new session and -1 closes one.
         NextEpoch = NextEpoch == int.MaxValue ? 1 : NextEpoch + 1;
     }
+
+    public bool SharesPartitionWith(FetchRequest request) =>
+        request.Topics.Exists(topic =>
+            topic.Partitions.Exists(partition =>
+                _entriesByKey.ContainsKey(new FetchKey(topic.TopicId, topic.Topic, partition.Partition))
+            )
+        );
 
     /// <summary>Adds and updates the request's partitions, and removes its forgotten ones.</summary>
     public void Update(FetchRequest request)

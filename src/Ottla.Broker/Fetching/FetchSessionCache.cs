@@ -175,7 +175,10 @@ internal sealed class FetchSessionCache(int slots, TimeProvider time, Random ran
             return null;
         var now = time.GetTimestamp();
         // From version 15, the replica ID is in ReplicaState (KIP-903).
-        var isFollower = request.ReplicaId >= 0 || request.ReplicaState.ReplicaId >= 0;
+        var replicaId = Math.Max(request.ReplicaId, request.ReplicaState.ReplicaId);
+        var isFollower = replicaId >= 0;
+        if (isFollower)
+            RemoveAbandonedSessions(replicaId, request);
         var size = request.Topics.Sum(topic => topic.Partitions.Count);
         if (isFollower || !HasMemoryFor(size))
             RemoveUnusedSessions(includesConsumers: !HasMemoryFor(size));
@@ -192,10 +195,26 @@ internal sealed class FetchSessionCache(int slots, TimeProvider time, Random ran
         int id;
         do id = random.Next(1, int.MaxValue);
         while (_sessions.ContainsKey(id));
-        var session = new FetchSession(id, UsesTopicIds(version), now, isFollower);
+        var session = new FetchSession(id, UsesTopicIds(version), now, replicaId);
         Update(session, request);
         _sessions[id] = session;
         return session;
+    }
+
+    /// <summary>
+    /// A follower that abandons a full fetch never learns the ID of its session, and so cannot close it. That can happen
+    /// for each new topic. It fetches a partition in only one session, so its next full fetch identifies the old one.
+    /// </summary>
+    private void RemoveAbandonedSessions(int replicaId, FetchRequest fullFetch)
+    {
+        foreach (var session in _sessions.Values.Where(session => session.ReplicaId == replicaId))
+        {
+            bool isAbandoned;
+            lock (session)
+                isAbandoned = !session.WasContinued && session.SharesPartitionWith(fullFetch);
+            if (isAbandoned)
+                Remove(session.Id);
+        }
     }
 
     /// <summary>

@@ -128,11 +128,33 @@ public sealed class FetchSessionCacheTests
         for (var restart = 0; restart < 10; restart++)
         {
             _time.Advance(TimeSpan.FromSeconds(70));
-            sessions.PlanFetch(fromFollower, ByName, RequestArena.None, out _);
+            sessions.PlanFetch(fromFollower, ByName, RequestArena.None, out var plan);
+            sessions.PlanFetch(Request(plan.SessionId, 1), ByName, RequestArena.None, out _);
         }
 
         // The consumer's session stays, and so do the two that were used within two minutes.
         Assert.Equal(3, sessions.SessionCount);
+    }
+
+    [Fact]
+    public void A_follower_that_abandons_its_full_fetches_keeps_one_session_for_each_fetcher()
+    {
+        var sessions = new FetchSessionCache(100, _time, new Random(1));
+        int[] others = [Open(replicaId: -1, 0), Open(replicaId: 3, 0), Open(replicaId: 2, 100)];
+        for (var partitionCount = 1; partitionCount <= 20; partitionCount++)
+            Open(replicaId: 2, [.. Enumerable.Range(0, partitionCount)]);
+
+        Assert.Equal((4, 23), (sessions.SessionCount, sessions.PartitionCount));
+        foreach (var id in others)
+            Assert.Equal(ErrorCode.None, sessions.PlanFetch(Request(id, 1), ByName, RequestArena.None, out _));
+
+        int Open(int replicaId, params int[] partitions)
+        {
+            var request = Request(0, 0, partitions);
+            request.ReplicaId = replicaId;
+            sessions.PlanFetch(request, ByName, RequestArena.None, out var plan);
+            return plan.SessionId;
+        }
     }
 
     [Fact]

@@ -23,6 +23,7 @@ public sealed class FullHeapTests : IDisposable
     private readonly int[] _httpPorts = [.. _all.Select(_ => ReservedPort.Next())];
     private readonly int _controllerPort = ReservedPort.Next();
     private readonly int _registryPort = ReservedPort.Next();
+    private readonly ClusterNode[] _nodes = new ClusterNode[_all.Length];
     private readonly HttpClient _http = new();
 
     /// <param name="borrower">Fills the pool. Large offsets are the worst case: their estimate is exact.</param>
@@ -175,9 +176,22 @@ public sealed class FullHeapTests : IDisposable
 
     private async Task<long> Metric(int node, string name, StateKind kind)
     {
-        var page = await _http.GetStringAsync($"http://127.0.0.1:{_httpPorts[node]}/metrics");
+        var page = await Scrape(node);
         var sample = Regex.Match(page, $$"""ottla_limit_{{name}}{kind="{{kind.Name}}"} (\d+)""");
         return long.Parse(sample.Groups[1].Value, CultureInfo.InvariantCulture);
+    }
+
+    private async Task<string> Scrape(int node)
+    {
+        try
+        {
+            return await _http.GetStringAsync($"http://127.0.0.1:{_httpPorts[node]}/metrics");
+        }
+        catch (HttpRequestException failed)
+        {
+            var logEnd = _nodes[node].Running.Output.Split('\n').TakeLast(40);
+            throw new IOException($"The scrape of node {node} has failed:\n{string.Join('\n', logEnd)}", failed);
+        }
     }
 
     private ClusterNode CreateNode(int id)
@@ -207,6 +221,6 @@ public sealed class FullHeapTests : IDisposable
             configs["ottla.registry.listener"] = $"127.0.0.1:{_registryPort}";
         }
 
-        return new ClusterNode(Path.Combine(_folder, $"{id}"), configs);
+        return _nodes[id] = new ClusterNode(Path.Combine(_folder, $"{id}"), configs);
     }
 }
