@@ -28,6 +28,9 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
     /// </summary>
     private const int ShortWaitMsMax = 100;
 
+    /// <summary>The same for a paused partition, which may be resumed at any time. It is Kafka's default wait.</summary>
+    private const int PausedWaitMsMax = 500;
+
     private readonly Dictionary<int, Task<List<FetchOutcome>>> _inFlightByBroker = [];
 
     /// <summary>
@@ -103,8 +106,7 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
             if (source != broker)
                 continue;
             waitMs = Math.Min(waitMs, cluster.Platform.Time.GetElapsedTime(omittedSince).TotalMilliseconds);
-            if (!state.Paused)
-                waitMs = Math.Min(waitMs, ShortWaitMsMax);
+            waitMs = Math.Min(waitMs, state.Paused ? PausedWaitMsMax : ShortWaitMsMax);
         }
 
         return (int)waitMs;
