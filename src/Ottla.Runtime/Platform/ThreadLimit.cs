@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Ottla.Runtime.Platform;
 
 /// <summary>Keeps the threads that start on demand within the operating system's limit on processes.</summary>
@@ -18,8 +16,6 @@ internal sealed class ThreadLimit(int workerThreadsMax)
     /// <summary>A larger limit is never reached, because the callers bound their threads.</summary>
     private const int RelevantLimitMax = 10_000;
 
-    private const string CgroupRoot = "/sys/fs/cgroup";
-
     private int _workerThreadCount;
 
     /// <summary>The limit for all worker threads of this process.</summary>
@@ -31,7 +27,9 @@ internal sealed class ThreadLimit(int workerThreadsMax)
     /// </summary>
     public static void ApplyToProcess()
     {
-        var available = OperatingSystem.IsLinux() ? Math.Min(AvailableToUser(), AvailableInCgroup()) : int.MaxValue;
+        if (!OperatingSystem.IsLinux())
+            return;
+        var available = Math.Min(AvailableToUser(), CgroupTasks.Available("/proc/self/cgroup", "/sys/fs/cgroup"));
         if (available > RelevantLimitMax)
             return;
 
@@ -61,29 +59,4 @@ internal sealed class ThreadLimit(int workerThreadsMax)
 
     /// <summary>The limit does not apply to root. The user's other processes are not known here.</summary>
     private static int AvailableToUser() => Machine.UserId == 0 ? int.MaxValue : ProcessLimits.UserProcesses();
-
-    /// <summary>Reads the process's cgroup of version 2, which in a container is the root.</summary>
-    private static int AvailableInCgroup()
-    {
-        const string UnifiedPrefix = "0::";
-        try
-        {
-            var line = File.ReadLines("/proc/self/cgroup")
-                .FirstOrDefault(static line => line.StartsWith(UnifiedPrefix, StringComparison.Ordinal));
-            var directory = CgroupRoot + line?[UnifiedPrefix.Length..];
-            return ReadNumber($"{directory}/pids.max") is { } limit
-                ? limit - (ReadNumber($"{directory}/pids.current") ?? 0)
-                : int.MaxValue;
-        }
-        catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
-        {
-            return int.MaxValue;
-        }
-    }
-
-    /// <summary>Returns null if the file is missing, or says "max".</summary>
-    private static int? ReadNumber(string path) =>
-        File.Exists(path) && int.TryParse(File.ReadAllText(path), CultureInfo.InvariantCulture, out var number)
-            ? number
-            : null;
 }
