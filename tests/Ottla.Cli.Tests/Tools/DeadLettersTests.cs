@@ -120,6 +120,17 @@ public sealed class DeadLettersTests(SharedNode node) : IClassFixture<SharedNode
     }
 
     [Fact]
+    public async Task The_setup_can_be_checked_before_a_member_has_joined()
+    {
+        await Configure("planned", "dlq.planned", "share.delivery.count.limit=3");
+        await node.Run("topics", $"--create --topic dlq.planned --config {DeadLetters.EnableConfig}=true");
+        var check = await DeadLettersOf("planned", "--describe");
+        Assert.Equal(0, check.Status);
+        Assert.StartsWith("dlq.planned accepts dead letters.", check.Out, StringComparison.Ordinal);
+        Assert.Equal(1, (await DeadLettersOf("planned", "--redrive")).Status);
+    }
+
+    [Fact]
     public async Task An_undecodable_batch_is_dead_lettered_and_its_neighbors_are_delivered()
     {
         await Configure("sorters", "dlq.mixed", "share.delivery.count.limit=2");

@@ -4,6 +4,7 @@ using Ottla.Cli.Tools.Warnings;
 using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Protocol.Batches;
+using Ottla.Protocol.Primitives;
 
 namespace Ottla.Cli.Tools.Shares;
 
@@ -78,6 +79,7 @@ internal sealed class DeadLettersTool : OptionTool
             throw new UsageException("--max-messages must be at least 1.");
         var group = options.Text(_group)!;
         using var admin = Clients.CreateAdmin(options.Text(_server)!, options.Text(_config), context);
+        string? checkedTopic = null;
         try
         {
             // A topic given with --topic is not validated. Otherwise the share group's config names the topic.
@@ -96,10 +98,19 @@ internal sealed class DeadLettersTool : OptionTool
                 throw new ToolException($"The dead-letter topic {topic.Name} cannot be used: {topic.Problem}.");
             if (topic.Problem is not null)
                 context.Warn($"the dead-letter topic {topic.Name} gets no new letters: {topic.Problem}");
+            if (redriveOptions is { IsDryRun: true, Topic: null })
+                checkedTopic = topic.Name;
             // For --describe, this is a dry run that only counts.
             var result = await admin.DeadLetters.Redrive(group, redriveOptions, context.Cancelled);
             PrintResult(result, topic.Name, group, redriveOptions.IsDryRun, context);
             return result.Skipped == 0 ? 0 : 1;
+        }
+        catch (BrokerException missing) when (missing.Code == ErrorCode.GroupIdNotFound && checkedTopic is not null)
+        {
+            context.Out.WriteLine(
+                $"{checkedTopic} accepts dead letters. Share group {group} does not exist until a member has joined."
+            );
+            return 0;
         }
         catch (BrokerException tooOld) when (tooOld.MissingFeature == KafkaFeature.GroupConfigs)
         {
