@@ -13,7 +13,6 @@ public sealed class SampleTests
             "README.md",
             "docs/testing.md",
             "docs/client.md",
-            "docs/client-serializers.md",
             "docs/hosting.md",
             .. ((string[])["Client", "Testing", "Testing.WebConsole", "Extensions.Hosting", "Aspire.Hosting"]).Select(
                 name => $"packaging/nuget/Ottla.{name}/README.md"
