@@ -8,6 +8,7 @@ using Ottla.Runtime.Platform;
 // This must precede the first socket, because the runtime reads the setting only once.
 OsTransport.InlineCompletions();
 ProcessMemory.IsOwnProcess = true;
+ProcessLimits.RaiseOpenFiles();
 
 // When invoked by the name of a Kafka tool (see `ottla tools link`), act as that tool.
 if (Verbs.CalledBy(new OsProgram().InvokedAs) is { } verb)

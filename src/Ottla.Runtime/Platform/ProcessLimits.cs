@@ -9,14 +9,27 @@ public static partial class ProcessLimits
     private const int LinuxOpenFiles = 7;
     private const int MacOpenFiles = 8;
 
-    /// <summary>
-    /// Returns RLIMIT_NOFILE, which .NET has already raised as far as allowed, or int.MaxValue if there is no limit.
-    /// </summary>
+    /// <summary>Returns the soft limit of RLIMIT_NOFILE, or int.MaxValue if there is no limit.</summary>
     public static int OpenFiles()
     {
         if (OperatingSystem.IsWindows())
             return int.MaxValue;
         return SoftLimitOf(OperatingSystem.IsMacOS() ? MacOpenFiles : LinuxOpenFiles);
+    }
+
+    /// <summary>
+    /// Raises the soft limit of open files, which is usually 1,024, to the hard limit. Java and .NET's JIT runtime do
+    /// that themselves, but Native AOT does not. A library must leave this to the program that hosts it.
+    /// </summary>
+    internal static void RaiseOpenFiles()
+    {
+        Span<nuint> limits = stackalloc nuint[2];
+        if (!OperatingSystem.IsLinux() || !Environment.Is64BitProcess || GetLimit(LinuxOpenFiles, limits) != 0)
+            return;
+
+        limits[0] = limits[1];
+        // If a sandbox refuses the call, the node divides the limit that it has.
+        _ = SetLimit(LinuxOpenFiles, limits);
     }
 
     /// <summary>Returns Linux's RLIMIT_NPROC, which also counts threads, or int.MaxValue if there is no limit.</summary>
@@ -31,4 +44,7 @@ public static partial class ProcessLimits
 
     [LibraryImport("libc", EntryPoint = "getrlimit")]
     private static partial int GetLimit(int resource, Span<nuint> limits);
+
+    [LibraryImport("libc", EntryPoint = "setrlimit")]
+    private static partial int SetLimit(int resource, ReadOnlySpan<nuint> limits);
 }
