@@ -81,7 +81,11 @@ internal sealed class RemoteDiagnosis(ClientOptions connection, NetworkPlatform 
             clientCertificate?.NotAfter.ToUniversalTime(),
             _platform.Time.GetUtcNow()
         );
-        return [.. FindingList.OrderByHarm(bootstrapFindings.Concat(clusterFindings))];
+        // A node's periodic checks share its lookups, which must not be reported twice.
+        var lookupFindings = clusterFindings.Any(finding => finding.Rule == LookupRules.Rule)
+            ? []
+            : LookupRules.CheckThisMachine(_platform.Transport.SlowLookups);
+        return [.. FindingList.OrderByHarm(bootstrapFindings.Concat(lookupFindings).Concat(clusterFindings))];
     }
 
     private async Task<IReadOnlyList<Finding>> ExamineCluster(

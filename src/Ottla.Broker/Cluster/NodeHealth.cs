@@ -12,6 +12,7 @@ using Ottla.Network;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Loops;
+using Ottla.Runtime.Network;
 using Ottla.Runtime.Platform;
 
 namespace Ottla.Broker.Cluster;
@@ -46,6 +47,7 @@ internal sealed partial class NodeHealth : IDisposable
     private static readonly TimeSpan _demotionAfterPauseMax = TimeSpan.FromSeconds(45);
 
     private readonly CollectionPauses? _collectionPauses;
+    private readonly ITransport _transport;
     private readonly BrokerSettings _settings;
     private readonly NodeSecurity _security;
     private readonly ControllerService _controller;
@@ -96,6 +98,7 @@ internal sealed partial class NodeHealth : IDisposable
         );
         _onUnexpectedException = host.Fault;
         _collectionPauses = host.CollectionPauses;
+        _transport = host.Transport;
         _log = host.Logs.CreateLogger(nameof(FailureDetector));
         var detector = new FailureDetector(
             settings.NodeId,
@@ -162,6 +165,9 @@ internal sealed partial class NodeHealth : IDisposable
             return age <= _demotionAfterPauseMax ? [text] : [];
         }
     }
+
+    /// <summary>Describes this node's slowest recent lookup of a host name, if any was slow.</summary>
+    public IEnumerable<string> SlowestLookup => _transport.SlowLookups.Take(1).Select(lookup => lookup.ToString());
 
     /// <summary>The more overdue of the metadata log's pending write and its pending processing step.</summary>
     private PendingCall MostOverdueMetadataCall

@@ -139,6 +139,7 @@ internal sealed class DescribeConfigs(
             .. _ignoredConfigs.Describe(settings.Current, image.Configs, configNames),
             .. healthAlerts,
             .. StatusEntry.Describe(HealthSettings.PauseName, health.RecentPause, configNames),
+            .. StatusEntry.Describe(HealthSettings.SlowLookupName, health.SlowestLookup, configNames),
             .. damagedSegments,
             .. CoordinatorLoadStatus.Describe(CoordinatorLoadFailures?.Invoke() ?? [], configNames),
             .. StatusEntry.Describe(LeftoverSegments.StatusName, leftoverLines, configNames),

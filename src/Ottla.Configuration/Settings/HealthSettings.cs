@@ -33,6 +33,9 @@ internal sealed record HealthSettings(
     /// </summary>
     public const string PauseName = "ottla.health.pause";
 
+    /// <summary>A read-only broker entry for tools. It describes the broker's slowest recent DNS lookup.</summary>
+    internal const string SlowLookupName = "ottla.health.slow.lookup";
+
     public const string AllowedValues = "true or false";
 
     public static HealthSettings Disabled { get; } =

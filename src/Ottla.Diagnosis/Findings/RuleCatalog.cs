@@ -56,6 +56,7 @@ internal static class RuleCatalog
             or "config-not-applied"
             or "damage-history"
             or "disk-nearly-full"
+            or "dns-slow"
             or "group-offsets-expired"
             or "internal-topic-redundancy"
             or "min-isr-overridden"

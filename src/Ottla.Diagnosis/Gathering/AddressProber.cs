@@ -43,6 +43,7 @@ internal static class AddressProber
             CertificateExpiry = connection?.CertificateExpiry,
             UsedTls = platform.Security?.Tls is not null,
             UsedSasl = usesSasl,
+            HadSlowLookup = platform.Transport.SlowLookups.Any(lookup => lookup.Host == address.Host),
         };
     }
 

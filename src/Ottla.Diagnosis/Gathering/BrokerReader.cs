@@ -33,6 +33,7 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
     [
         HealthSettings.AlertsName,
         HealthSettings.PauseName,
+        HealthSettings.SlowLookupName,
         ScrubSettings.DamageName,
         ScrubSettings.HistoryName,
         LimitSettings.ReachedName,

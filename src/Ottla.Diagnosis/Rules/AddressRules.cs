@@ -142,7 +142,7 @@ internal sealed class AddressRules(ClusterSnapshot cluster)
         {
             Subjects = [Subject.Broker(broker.Id)],
             Effect = UnreachableBrokerEffect,
-            Remedy = ConnectionAdvice.ForSecurity(probe) ?? defaultRemedy,
+            Remedy = ConnectionAdvice.ForSecurity(probe) ?? ConnectionAdvice.ForLookup(probe) ?? defaultRemedy,
         };
     }
 

@@ -78,8 +78,8 @@ internal sealed partial class BrokerRules(ClusterSnapshot cluster)
 
     /// <summary>
     /// Reports a broker's current and past log damage, the limits that it has reached or is near, the partitions that
-    /// its coordinators cannot load, and a wait after its restart. Scrubbing is the broker's check of its logs for
-    /// damage.
+    /// its coordinators cannot load, slow DNS, and a wait after its restart. Scrubbing is the broker's check of its
+    /// logs for damage.
     /// </summary>
     private IEnumerable<Finding> CheckBroker(BrokerSnapshot broker)
     {
@@ -93,6 +93,8 @@ internal sealed partial class BrokerRules(ClusterSnapshot cluster)
         foreach (var finding in LimitRules.Check(broker, cluster.Commands))
             yield return finding;
         foreach (var finding in CoordinatorRules.Check(broker, cluster.Commands))
+            yield return finding;
+        foreach (var finding in LookupRules.Check(broker))
             yield return finding;
         if (broker.Activity?.RestartWait is { } reason)
             yield return RestartWaitFinding(broker.Id, reason);

@@ -16,12 +16,19 @@ internal static class ConnectionAdvice
                 + "Check that the broker is running and that its listeners include this port.",
             LinkFailure.OtherProtocol => "Check the broker's listeners and listener.security.protocol.map, "
                 + "and pass the client's properties with --command-config.",
+            LinkFailure.TimedOut when ForLookup(probe) is { } advice => advice,
             LinkFailure.TimedOut => "Look for a firewall that drops packets, a wrong address, or a frozen broker. "
                 + "A starting broker also does not respond until a majority of the controllers is up; see its log. "
                 + "If this machine or the network is slow, run ottla doctor with a higher --timeout.",
             LinkFailure.Unreachable => "Check the routes, the VPN and the firewalls between this machine and the host.",
             _ => "Look for a proxy without a backend, a listener that requires TLS, or a limit on connections.",
         };
+
+    /// <summary>Returns null unless the attempt timed out after a slow lookup of the host name.</summary>
+    public static string? ForLookup(AddressProbe probe) =>
+        probe is { HadSlowLookup: true, Error.Failure: LinkFailure.TimedOut }
+            ? "Check this machine's name servers, or run ottla doctor with a higher --timeout."
+            : null;
 
     /// <summary>Returns null if the failure has nothing to do with TLS or SASL.</summary>
     public static string? ForSecurity(AddressProbe probe) =>

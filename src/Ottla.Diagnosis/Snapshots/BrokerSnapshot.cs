@@ -18,6 +18,8 @@ internal sealed record AddressProbe(NodeAddress Address, LinkError? Error)
     public bool UsedTls { get; init; }
 
     public bool UsedSasl { get; init; }
+
+    public bool HadSlowLookup { get; init; }
 }
 
 /// <summary>What a diagnosis has read from one broker.</summary>

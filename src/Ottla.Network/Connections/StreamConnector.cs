@@ -58,7 +58,10 @@ internal static class StreamConnector
         }
         catch (OperationCanceledException timedOut) when (!cancellation.IsCancellationRequested)
         {
-            var text = $"{address} did not accept a connection within {timeoutMs} ms";
+            var slowLookup = platform.Transport.SlowLookups.FirstOrDefault(lookup => lookup.Host == address.Host);
+            var text = slowLookup is null
+                ? $"{address} did not accept a connection within {timeoutMs} ms"
+                : $"{address} was not reached within {timeoutMs} ms: {slowLookup}";
             return (null, new LinkError(LinkFailure.TimedOut, address, text, timedOut));
         }
     }

@@ -85,7 +85,8 @@ internal sealed class OutageReporter(QuorumOptions settings)
         var failures = string.Join("; ", _lastFailureByPeer.Select(failure => $"{failure.Key} {failure.Value}"));
         var reasons = _lastFailureByPeer.Count == 0 ? "" : $" Last heard: {failures}.";
         return $"No leader of the metadata quorum for {FormatSeconds(now - _outageStartMs)}: a majority of the voters {voterIds} must be running and "
-            + $"reachable.{reasons} Check these nodes, and their ports in controller.quorum.voters or controller.quorum.bootstrap.servers. Retrying.";
+            + $"reachable.{reasons} Check these nodes, DNS, and their addresses in controller.quorum.voters or "
+            + "controller.quorum.bootstrap.servers. Retrying.";
     }
 
     private string? EndOutage(long now, BrokerId leader)

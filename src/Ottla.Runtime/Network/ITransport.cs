@@ -34,6 +34,9 @@ public interface ITransport
     /// The time that the polling threads have been busy, divided by their maximum number. Null if there are none.
     /// </summary>
     TimeSpan? Busy => null;
+
+    /// <summary>The running and recent lookups for connections that are slow, the slowest first.</summary>
+    internal IReadOnlyList<SlowLookup> SlowLookups => [];
 }
 
 /// <summary>A listening socket.</summary>

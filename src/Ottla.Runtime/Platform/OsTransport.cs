@@ -24,7 +24,11 @@ public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
 
     private readonly Lock _lock = new();
     private Poller? _poller;
+    private NameResolver? _resolver;
     private bool _isDisposed;
+
+    /// <summary>The poller's system calls assume a 64-bit off_t and time_t.</summary>
+    private static bool IsPollerSupported => OperatingSystem.IsLinux() && Environment.Is64BitProcess;
 
     /// <summary>
     /// Makes .NET run socket continuations on its polling thread. Call it first in Main, because the runtime reads the
@@ -96,24 +100,10 @@ public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
     {
         try
         {
-            var addresses = await ResolveForConnect(host, port, cancellation).ConfigureAwait(false);
-            var targets = Array.ConvertAll(addresses, address => new IPEndPoint(address, port));
-            if (targets.Length == 0)
-                throw new ConnectException(
-                    ConnectFault.UnknownName,
-                    $"Cannot connect to {host}:{port}: the host name does not resolve."
-                );
-            if (targets.Length == 1)
-                return await ConnectToEndpoint(targets[0], options, cancellation).ConfigureAwait(false);
-            // Race the addresses, and use the first that connects.
-            return await AddressRace
-                .Connect(
-                    targets.Length,
-                    (i, token) => ConnectToEndpoint(targets[i], options, token).AsTask(),
-                    TimeProvider.System,
-                    cancellation
-                )
-                .ConfigureAwait(false);
+            var connecting = ParseAddress(host) is { } address
+                ? ConnectToEndpoint(new IPEndPoint(address, port), options, cancellation)
+                : ConnectByName(host, port, options, cancellation);
+            return await connecting.ConfigureAwait(false);
         }
         catch (ArgumentException invalid)
         {
@@ -140,6 +130,11 @@ public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
     }
 
     public TimeSpan? Busy => _poller?.AverageBusyTime;
+
+    IReadOnlyList<SlowLookup> ITransport.SlowLookups => _resolver?.SlowLookups ?? [];
+
+    /// <summary>Called on a thread of the pool when a slow lookup has ended.</summary>
+    internal Action<SlowLookup>? OnSlowLookup { get; init; }
 
     public void Dispose()
     {
@@ -215,16 +210,24 @@ public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
         }
     }
 
-    private static async ValueTask<IPAddress[]> ResolveForConnect(string host, int port, CancellationToken cancellation)
+    /// <summary>The common host is handled directly, because the framework's parser would be JIT-compiled.</summary>
+    private static IPAddress? ParseAddress(string host)
     {
-        // Handle the common host directly, because the framework's parser would be JIT-compiled on first use.
         if (host == "127.0.0.1")
-            return [IPAddress.Loopback];
-        if (IPAddress.TryParse(host, out var address))
-            return [address];
+            return IPAddress.Loopback;
+        return IPAddress.TryParse(host, out var address) ? address : null;
+    }
+
+    private async ValueTask<IByteStream> ConnectByName(
+        string host,
+        int port,
+        TcpOptions options,
+        CancellationToken cancellation
+    )
+    {
         try
         {
-            return await Dns.GetHostAddressesAsync(host, cancellation).ConfigureAwait(false);
+            return await GetOrCreateResolver().Connect(host, ConnectToAny, cancellation).ConfigureAwait(false);
         }
         catch (SocketException unknown)
         {
@@ -234,6 +237,35 @@ public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
                 unknown
             );
         }
+
+        async ValueTask<IByteStream> ConnectToAny(IPAddress[] addresses, CancellationToken attempt)
+        {
+            var targets = Array.ConvertAll(addresses, address => new IPEndPoint(address, port));
+            if (targets.Length == 0)
+                throw new ConnectException(
+                    ConnectFault.UnknownName,
+                    $"Cannot connect to {host}:{port}: the host name does not resolve."
+                );
+            if (targets.Length == 1)
+                return await ConnectToEndpoint(targets[0], options, attempt).ConfigureAwait(false);
+            // Race the addresses, and use the first that connects.
+            return await AddressRace
+                .Connect(
+                    targets.Length,
+                    (i, token) => ConnectToEndpoint(targets[i], options, token).AsTask(),
+                    TimeProvider.System,
+                    attempt
+                )
+                .ConfigureAwait(false);
+        }
+    }
+
+    private NameResolver GetOrCreateResolver()
+    {
+        lock (_lock)
+            return _resolver ??= new(Dns.GetHostAddressesAsync, TimeProvider.System, slow =>
+                OnSlowLookup?.Invoke(slow)
+            );
     }
 
     private static async ValueTask<IByteStream> ConnectWithDotNetSocket(

@@ -101,7 +101,8 @@ internal static class Start
         // Disk I/O blocks thread pool threads, so the pool must be able to add threads without delay.
         PoolScheduler.AllowBlocking();
         ThreadLimit.ApplyToProcess();
-        using var transport = new OsTransport();
+        var slowLookups = new SlowLookupLog(logs.CreateLogger(nameof(Start)));
+        using var transport = new OsTransport { OnSlowLookup = slowLookups.Report };
         var variables = Variables.OfProcess();
         var otlp = new OtlpSettings(variables);
 

@@ -4,7 +4,7 @@ using Ottla.TestSupport.Tools;
 
 namespace Ottla.Cli.Tests.Tools;
 
-/// <summary>Broker 1 reports a demotion, and possibly a pause of its own.</summary>
+/// <summary>Broker 1 reports a demotion, and possibly a pause or a slow lookup of its own.</summary>
 public sealed class DemotionCauseTests(SharedNode node) : IClassFixture<SharedNode>
 {
     private const string Silent = "Broker 1 was demoted: nodes 2, 3 had no response from it for 1.5 s.";
@@ -53,9 +53,20 @@ public sealed class DemotionCauseTests(SharedNode node) : IClassFixture<SharedNo
         Assert.Contains($"failure {Silent}", output);
     }
 
-    private async Task<string> Doctor(string alert, string? pause, int? fencedBroker = null)
+    [Fact]
+    public async Task Doctor_names_a_slow_lookup_of_a_broker()
     {
-        (string Name, string? Value)[] entries = [("ottla.health.alerts", alert), ("ottla.health.pause", pause)];
+        var output = await Doctor([("ottla.health.slow.lookup", "the lookup of the host name n2.test took 5.0 s")]);
+
+        Assert.Contains("warning DNS is slow on broker 1", output);
+        Assert.Contains("n2.test took 5.0 s", output);
+    }
+
+    private Task<string> Doctor(string alert, string? pause, int? fencedBroker = null) =>
+        Doctor([("ottla.health.alerts", alert), ("ottla.health.pause", pause)], fencedBroker);
+
+    private async Task<string> Doctor((string Name, string? Value)[] entries, int? fencedBroker = null)
+    {
         var broker = new InterceptedNode(node.Address).On<DescribeConfigsRequest>(request => new DescribeConfigsResponse
         {
             Results = [.. request.Resources.Select(Describe)],

@@ -1,0 +1,196 @@
+using System.Net;
+using System.Net.Sockets;
+
+namespace Ottla.Runtime.Network;
+
+/// <summary>Connects by host name, even if a lookup takes longer than a connection attempt may.</summary>
+/// <remarks>
+/// Every attempt needs a current lookup, so that a host is found at a new address at once. Attempts share the running
+/// lookup of a name, which outlives them. If it takes longer than <see cref="Patience"/>, an attempt tries the previous
+/// addresses meanwhile. A failure there is never reported: the host may have moved, and callers take a refusal as proof
+/// that a process is dead. Thread-safe.
+/// </remarks>
+/// <param name="lookUp">Throws a <see cref="SocketException"/> if the name does not resolve.</param>
+/// <param name="onSlowLookup">Called when a lookup has ended after <see cref="SlowFrom"/> or more.</param>
+internal sealed class NameResolver(
+    Func<string, Task<IPAddress[]>> lookUp,
+    TimeProvider time,
+    Action<SlowLookup> onSlowLookup
+)
+{
+    /// <summary>Names come from peers. Beyond this number, the one that was looked up longest ago is dropped.</summary>
+    public const int NamesMax = 1_024;
+
+    /// <summary>A healthy name server responds within this time, and little of an attempt's timeout is lost.</summary>
+    public static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(250);
+
+    public static readonly TimeSpan SlowFrom = TimeSpan.FromSeconds(1);
+
+    /// <summary>A name is looked up only for a new connection, so no later lookup may come to end a report.</summary>
+    public static readonly TimeSpan ReportedFor = TimeSpan.FromMinutes(10);
+
+    private readonly Lock _lock = new();
+    private readonly Dictionary<string, Name> _names = new(StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>Connects to one of a name's addresses.</summary>
+    public delegate ValueTask<IByteStream> Connector(IPAddress[] addresses, CancellationToken cancellation);
+
+    /// <summary>The names whose running lookup or last lookup is slow, the slowest first.</summary>
+    public IReadOnlyList<SlowLookup> SlowLookups
+    {
+        get
+        {
+            lock (_lock)
+                return [.. _names.Values.Select(SlowLookupOf).OfType<SlowLookup>().OrderByDescending(l => l.Duration)];
+        }
+    }
+
+    /// <exception cref="SocketException">The name does not resolve.</exception>
+    public async ValueTask<IByteStream> Connect(string host, Connector connect, CancellationToken cancellation)
+    {
+        var (name, lookup, previous, patience) = JoinOrStartLookup(host);
+        if (previous is not null)
+        {
+            await ((Task)lookup)
+                .WaitAsync(patience, time, cancellation)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            cancellation.ThrowIfCancellationRequested();
+            var stream = lookup.IsCompleted
+                ? null
+                : await TryPrevious(name, previous, lookup, connect, cancellation).ConfigureAwait(false);
+            if (stream is not null)
+                return stream;
+        }
+
+        var addresses = await lookup.WaitAsync(cancellation).ConfigureAwait(false);
+        return await connect(addresses, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns null if the attempt fails, or if the lookup shows first that the host has moved.</summary>
+    private async Task<IByteStream?> TryPrevious(
+        Name name,
+        IPAddress[] previous,
+        Task lookup,
+        Connector connect,
+        CancellationToken cancellation
+    )
+    {
+        using var attempt = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        try
+        {
+            var connecting = connect(previous, attempt.Token).AsTask();
+            await Task.WhenAny(connecting, lookup).ConfigureAwait(false);
+            if (!HasAddresses(name, previous))
+                attempt.Cancel();
+            return await connecting.ConfigureAwait(false);
+        }
+        catch (Exception failure) when (failure is ConnectException or OperationCanceledException)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            return null;
+        }
+    }
+
+    private bool HasAddresses(Name name, IPAddress[] addresses)
+    {
+        lock (_lock)
+            return name.Addresses is { } current && current.ToHashSet().SetEquals(addresses);
+    }
+
+    private (Name Name, Task<IPAddress[]> Lookup, IPAddress[]? Previous, TimeSpan Patience) JoinOrStartLookup(
+        string host
+    )
+    {
+        Name name;
+        IPAddress[]? previous;
+        TaskCompletionSource<IPAddress[]> result;
+        lock (_lock)
+        {
+            name = GetOrAdd(host);
+            previous = name.Addresses;
+            if (name.Lookup is { } running)
+            {
+                var rest = Patience - time.GetElapsedTime(name.StartedAt);
+                return (name, running, previous, rest > TimeSpan.Zero ? rest : TimeSpan.Zero);
+            }
+
+            result = new(TaskCreationOptions.RunContinuationsAsynchronously);
+            name.Lookup = result.Task;
+            name.StartedAt = time.GetTimestamp();
+        }
+
+        _ = RunLookup(name, result);
+        return (name, result.Task, previous, Patience);
+    }
+
+    /// <summary>The caller must hold the lock.</summary>
+    private Name GetOrAdd(string host)
+    {
+        if (_names.TryGetValue(host, out var known))
+            return known;
+        if (_names.Count == NamesMax)
+            _names.Remove(_names.Values.MinBy(name => name.StartedAt)!.Host);
+        return _names[host] = new Name(host);
+    }
+
+    private async Task RunLookup(Name name, TaskCompletionSource<IPAddress[]> result)
+    {
+        try
+        {
+            var addresses = await lookUp(name.Host).ConfigureAwait(false);
+            EndLookup(name, addresses);
+            result.SetResult(addresses);
+        }
+        catch (Exception failure)
+        {
+            // A name server that does not respond says nothing about the name.
+            var isInconclusive = failure is SocketException { SocketErrorCode: SocketError.TryAgain };
+            EndLookup(name, isInconclusive ? name.Addresses : null);
+            result.SetException(failure);
+            // All attempts may have ended, and the application must not see an unobserved exception.
+            _ = result.Task.Exception;
+        }
+    }
+
+    private void EndLookup(Name name, IPAddress[]? addresses)
+    {
+        SlowLookup? slow;
+        lock (_lock)
+        {
+            name.Addresses = addresses;
+            name.Lookup = null;
+            name.LastDuration = time.GetElapsedTime(name.StartedAt);
+            slow = SlowLookupOf(name);
+        }
+
+        if (slow is not null)
+            onSlowLookup(slow);
+    }
+
+    /// <summary>The caller must hold the lock.</summary>
+    private SlowLookup? SlowLookupOf(Name name)
+    {
+        var age = time.GetElapsedTime(name.StartedAt);
+        if (name.Lookup is not null && age >= SlowFrom)
+            return new SlowLookup(name.Host, age, IsPending: true);
+
+        var wasSlow = name.LastDuration >= SlowFrom && age < ReportedFor;
+        return wasSlow ? new SlowLookup(name.Host, name.LastDuration, IsPending: false) : null;
+    }
+
+    private sealed class Name(string host)
+    {
+        public string Host => host;
+
+        /// <summary>The result of the last conclusive lookup; null if there is none, or the name is unknown.</summary>
+        public IPAddress[]? Addresses { get; set; }
+
+        /// <summary>Null unless a lookup is running.</summary>
+        public Task<IPAddress[]>? Lookup { get; set; }
+
+        /// <summary>The timestamp at which the latest lookup began.</summary>
+        public long StartedAt { get; set; }
+
+        public TimeSpan LastDuration { get; set; }
+    }
+}
