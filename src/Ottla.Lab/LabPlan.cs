@@ -94,6 +94,10 @@ internal sealed record LabPlan(string Directory, IReadOnlyList<NodePlan> Nodes)
         var clientListenerName = Security is null ? "PLAINTEXT" : SecuritySetup.ClientListener;
         var controllerListener = node.IsController ? $",CONTROLLER://{Host}:{node.ControllerPort}" : "";
         var minIsr = Math.Max(1, ReplicationFactor - 1);
+        var paths = SecuritySetup.Lines(
+            ("log.dirs", node.DataDirectory),
+            ("ottla.lab.disk.delay.file", node.DiskDelayFile)
+        );
         return $"""
             # node {node.Id} of a lab of {Nodes.Count}
             process.roles={(node.IsController ? "broker,controller" : "broker")}
@@ -101,7 +105,6 @@ internal sealed record LabPlan(string Directory, IReadOnlyList<NodePlan> Nodes)
             controller.quorum.voters={voters}
             controller.listener.names=CONTROLLER
             listeners={clientListenerName}://{Host}:{node.ClientPort}{controllerListener}
-            log.dirs={node.DataDirectory}
             default.replication.factor={ReplicationFactor}
             min.insync.replicas={minIsr}
             offsets.topic.replication.factor={ReplicationFactor}
@@ -114,10 +117,9 @@ internal sealed record LabPlan(string Directory, IReadOnlyList<NodePlan> Nodes)
             ottla.balancer.delay.ms={BalancerDelayMs}
             ottla.balancer.throttle.bytes.per.second={BalancerBytesPerSecond}
             ottla.log.scrub.interval.ms={ScrubIntervalMs}
-            ottla.lab.disk.delay.file={node.DiskDelayFile}
             ottla.http.listener={Host}:{node.HttpPort}
             ottla.registry.listener={(node.RegistryPort is { } port ? $"{Host}:{port}" : "")}
-            {Security?.SettingsOf(node.Id)}
+            {paths}{Security?.SettingsOf(node.Id)}
             """;
     }
 

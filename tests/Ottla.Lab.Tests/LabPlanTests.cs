@@ -37,6 +37,16 @@ public sealed class LabPlanTests
     }
 
     [Fact]
+    public void Paths_with_backslashes_are_read_back_unchanged()
+    {
+        var plan = LabPlan.Create(@"/Temp\users\né", [new(9092, 9093, 8080)]);
+        var node = plan.Nodes[0];
+        var config = new StaticConfigBuilder().AddFile("f", plan.PropertiesOf(node)).Build();
+        Assert.Equal(node.DataDirectory, config["log.dirs"]);
+        Assert.Equal(node.DiskDelayFile, config["ottla.lab.disk.delay.file"]);
+    }
+
+    [Fact]
     public void A_kept_lab_gets_a_registry_on_each_node_and_keeps_its_other_ports()
     {
         const string kept = "1 9092 9093 8080\n2 9102 9103 8181\n";

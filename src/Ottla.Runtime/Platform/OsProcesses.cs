@@ -5,10 +5,10 @@ using Ottla.Runtime.Processes;
 
 namespace Ottla.Runtime.Platform;
 
-/// <summary>Starts and signals child processes. It works only on Unix.</summary>
+/// <summary>Starts and signals child processes.</summary>
 /// <remarks>
-/// A shell redirects the output to the file and then runs `exec`, so the process ID is the program's own, and its
-/// output does not depend on this process.
+/// On Unix, a shell redirects the output to the file and then runs `exec`, so the process ID is the program's own, and
+/// its output does not depend on this process. For Windows, see <see cref="WindowsChildProcess"/>.
 /// </remarks>
 /// <param name="program">The command to start instead of this executable: a file, or a host and its file.</param>
 public sealed partial class OsProcesses(IReadOnlyList<string>? program = null) : IProcesses
@@ -16,22 +16,23 @@ public sealed partial class OsProcesses(IReadOnlyList<string>? program = null) :
     /// <summary>Runs a command (`$@`) with its output appended to a file (`$0`).</summary>
     private const string Redirect = "exec \"$@\" </dev/null >>\"$0\" 2>&1";
 
-    /// <summary>Whether this system has what is needed.</summary>
+    /// <summary>Whether this system has all of the signals.</summary>
     public static bool IsSupported => !OperatingSystem.IsWindows();
 
     public IChildProcess StartSelf(IReadOnlyList<string> arguments, string outputFile)
     {
-        if (!IsSupported)
-            throw new IOException("Starting nodes as separate processes requires a Unix system.");
-        var start = new ProcessStartInfo("/bin/sh") { UseShellExecute = false };
-        string[] shellArguments = ["-c", Redirect, outputFile, .. program ?? OwnCommandLine(), .. arguments];
-        foreach (var argument in shellArguments)
-            start.ArgumentList.Add(argument);
+        string[] command = [.. program ?? OwnCommandLine(), .. arguments];
+        return OperatingSystem.IsWindows()
+            ? WindowsChildProcess.Start(command, outputFile)
+            : new Child(Start(new ProcessStartInfo("/bin/sh", ["-c", Redirect, outputFile, .. command])));
+    }
+
+    /// <exception cref="IOException">The process cannot be started.</exception>
+    internal static Process Start(ProcessStartInfo start)
+    {
         try
         {
-            return new Child(
-                Process.Start(start) ?? throw new IOException("The process failed to start for an unknown reason.")
-            );
+            return Process.Start(start) ?? throw new IOException("The process failed to start for an unknown reason.");
         }
         catch (Win32Exception refused)
         {

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.InteropServices;
@@ -57,20 +56,9 @@ public sealed partial class OsProgram : IProgram
     {
         if (OperatingSystem.IsWindows())
             throw new IOException("Starting a node in the background needs a Unix system.");
-        var start = new ProcessStartInfo("/bin/sh") { UseShellExecute = false };
         string[] shellArguments = ["-c", DetachScript, outputFile, .. OsProcesses.OwnCommandLine(), .. arguments];
-        foreach (var argument in shellArguments)
-            start.ArgumentList.Add(argument);
-        try
-        {
-            using var process = Process.Start(start)
-                ?? throw new IOException("The process failed to start for an unknown reason.");
-            return process.Id;
-        }
-        catch (Win32Exception refused)
-        {
-            throw new IOException($"Cannot start a process: {refused.Message}", refused);
-        }
+        using var process = OsProcesses.Start(new ProcessStartInfo("/bin/sh", shellArguments));
+        return process.Id;
     }
 
     /// <summary>Lists the other processes that run this executable.</summary>

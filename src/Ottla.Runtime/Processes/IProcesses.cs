@@ -21,6 +21,7 @@ public interface IChildProcess : IDisposable
     Task<int> Ended { get; }
 
     /// <summary>Does nothing to a process that has ended.</summary>
+    /// <exception cref="IOException">The system has no such signal. Windows can only terminate and kill.</exception>
     void Signal(ProcessSignal signal);
 }
 
