@@ -132,7 +132,7 @@ public sealed class CliContext : IDisposable
     /// <summary>How results are printed; a tool sets it by its `--output`.</summary>
     public OutputFormat Format { get; internal set; }
 
-    /// <summary>Cancelled by Ctrl-C or SIGTERM to request a graceful exit.</summary>
+    /// <summary>Cancelled by Ctrl-C, SIGTERM or SIGHUP to request a graceful exit.</summary>
     public CancellationToken Cancelled { get; init; }
 
     /// <summary>Validates the arguments of `ottla start`. Null in a program that cannot run a node.</summary>

@@ -12,8 +12,8 @@ namespace Ottla.Lab;
 /// </summary>
 /// <remarks>
 /// It formats and starts the nodes, waits until all have joined, and prints next steps. It then accepts commands at its
-/// prompt and from `ottla lab COMMAND`, which finds its port in a file in the temporary directory. Ctrl-C, SIGTERM and
-/// `quit` stop all nodes and delete their data, unless `--keep` is given.
+/// prompt and from `ottla lab COMMAND`, which finds its port in a file in the temporary directory. Ctrl-C, SIGTERM,
+/// SIGHUP and `quit` stop all nodes and delete their data, unless `--keep` is given.
 /// </remarks>
 /// <param name="open">Starts a web console once the lab is up. Null for none.</param>
 public sealed class LabVerb(

@@ -11,7 +11,7 @@ namespace Ottla.Runtime.Platform;
 /// <param name="ended">
 /// Called once with the system's error message, or with null for a closed pipe. Later writes are discarded.
 /// </param>
-/// <param name="descriptor">Standard output, or a pipe in tests.</param>
+/// <param name="descriptor">Standard output. On Unix, it can also be standard error or a pipe.</param>
 public sealed partial class ReadOutputStream(Action<string?> ended, int descriptor = ReadOutputStream.StandardOutput)
     : Stream,
         ICountedOutput
@@ -28,7 +28,7 @@ public sealed partial class ReadOutputStream(Action<string?> ended, int descript
     private const int WindowsPipeClosing = 232;
     private const int WindowsPipeNotConnected = 233;
 
-    private readonly Stream _console = Console.OpenStandardOutput();
+    private Stream? _windowsConsole;
 
     /// <inheritdoc/>
     public long BytesWritten { get; private set; }
@@ -95,7 +95,8 @@ public sealed partial class ReadOutputStream(Action<string?> ended, int descript
     {
         if (!Console.IsOutputRedirected)
         {
-            _console.Write(buffer);
+            _windowsConsole ??= Console.OpenStandardOutput();
+            _windowsConsole.Write(buffer);
             return buffer.Length;
         }
 

@@ -20,7 +20,7 @@ using Ottla.Tiering.S3;
 
 namespace Ottla.EntryPoints;
 
-/// <summary>`ottla start`: runs a node until SIGTERM or Ctrl-C.</summary>
+/// <summary>`ottla start`: runs a node until Ctrl-C, SIGTERM or SIGHUP.</summary>
 /// <remarks>
 /// The exit status is 0 after a clean stop, 1 if the node could not start, and 70 (EX_SOFTWARE) after a fatal error.
 /// </remarks>
@@ -117,8 +117,8 @@ internal static class Start
         };
 
         var exitStatus = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnStopSignal);
-        using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnStopSignal);
+        using var signals = new StopSignals(OnStopSignal);
+        WindowsChildProcess.OnStopRequest(RequestStop);
 
         try
         {
@@ -143,6 +143,11 @@ internal static class Start
         {
             // Suppress the default termination, so that the node can shut down gracefully.
             signal.Cancel = true;
+            RequestStop();
+        }
+
+        void RequestStop()
+        {
             exitStatus.TrySetResult(0);
             stop.Cancel();
         }

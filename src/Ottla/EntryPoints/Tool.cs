@@ -1,5 +1,6 @@
 using System.Runtime.ExceptionServices;
 using System.Runtime.InteropServices;
+using System.Text;
 using Ottla.Cli;
 using Ottla.Cli.Options;
 using Ottla.Lab;
@@ -13,14 +14,13 @@ namespace Ottla.EntryPoints;
 
 /// <summary>Runs a command-line tool with the real console, network and file system.</summary>
 /// <remarks>
-/// Ctrl-C and SIGTERM stop a tool gracefully: a consumer commits and leaves its group, and a producer flushes. That can
-/// take minutes if the cluster does not respond, so the process exits after <see cref="ShutdownTimeout"/> or on a
-/// second signal.
+/// Ctrl-C, SIGTERM and SIGHUP stop a tool gracefully: a consumer commits and leaves its group, and a producer flushes.
+/// That can take minutes if the cluster does not respond, so the process exits after <see cref="ShutdownTimeout"/> or
+/// on a second signal. After SIGHUP, writes to the terminal fail, which must not interrupt the stop.
 /// </remarks>
 internal static class Tool
 {
-    private const int SigIntExitCode = 130;
-    private const int SigTermExitCode = 143;
+    private const int StandardErrorDescriptor = 2;
 
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(3);
 
@@ -84,8 +84,7 @@ internal static class Tool
         // takes.
         var waitsForShutdown = verb is LabVerb;
         var isSignalNormalExit = verb is LabVerb or ConsoleVerb;
-        using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnSignal);
-        using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnSignal);
+        using var signals = new StopSignals(OnSignal);
         await using var output = new ReadOutputStream(OnOutputClosed);
         using var context = CreateContext(output, errorsToOutput, cancellation.Token);
         try
@@ -113,20 +112,20 @@ internal static class Tool
         {
             isOutputLost = error is not null;
             if (isOutputLost)
-                System.Console.Error.WriteLine(
+                PrintError(
                     $"ottla: cannot write to standard output: {error}. The output is incomplete; free up space and run the command again."
                 );
             cancellation.Cancel();
         }
 
-        // By shell convention, the exit code after a signal is 128 plus the signal's number.
         void OnSignal(PosixSignalContext signal)
         {
-            // A second signal keeps its default action, which ends the process immediately.
-            if (!waitsForShutdown && cancellation.IsCancellationRequested)
+            // A second signal keeps its default action, which ends the process immediately. That does not apply to
+            // SIGHUP, which both the shell and the kernel send when a terminal closes.
+            if (!waitsForShutdown && cancellation.IsCancellationRequested && signal.Signal != PosixSignal.SIGHUP)
                 return;
             signal.Cancel = true;
-            signalExitCode = signal.Signal == PosixSignal.SIGINT ? SigIntExitCode : SigTermExitCode;
+            signalExitCode = StopSignals.ExitCodeAfter(signal.Signal);
             if (!waitsForShutdown)
                 forcedExitTimer.Change(ShutdownTimeout, Timeout.InfiniteTimeSpan);
             cancellation.Cancel();
@@ -134,7 +133,7 @@ internal static class Tool
 
         void ForceExit()
         {
-            System.Console.Error.WriteLine(
+            PrintError(
                 $"ottla: exited {ShutdownTimeout.TotalSeconds:0} s after the signal with requests still pending: unacknowledged data may be missing from the cluster"
             );
             ProcessEnd.Now(signalExitCode);
@@ -149,7 +148,7 @@ internal static class Tool
         new CliContext(
             System.Console.OpenStandardInput(),
             output,
-            errorsToOutput ? System.Console.OpenStandardOutput() : System.Console.OpenStandardError()
+            errorsToOutput ? System.Console.OpenStandardOutput() : OpenStandardError()
         )
         {
             Transport = new OsTransport(),
@@ -175,10 +174,22 @@ internal static class Tool
 
     private static void PrintUnexpectedFailure(string name, Exception failed)
     {
-        System.Console.Error.WriteLine($"ottla {name}: {failed.Message}");
+        PrintError($"ottla {name}: {failed.Message}");
         var wantsTrace = Environment.GetEnvironmentVariable("OTTLA_STACK_TRACE") == "1";
         const string Advice =
             "Check the values of the options and properties. OTTLA_STACK_TRACE=1 prints details for a bug report.";
-        System.Console.Error.WriteLine(wantsTrace ? failed.ToString() : Advice);
+        PrintError(wantsTrace ? failed.ToString() : Advice);
     }
+
+    private static void PrintError(string line)
+    {
+        using var error = OpenStandardError();
+        error.Write(Encoding.UTF8.GetBytes(line + Environment.NewLine));
+    }
+
+    /// <summary>On Unix, the stream discards what it cannot write, where .NET's would throw.</summary>
+    private static Stream OpenStandardError() =>
+        OperatingSystem.IsWindows()
+            ? System.Console.OpenStandardError()
+            : new ReadOutputStream(static _ => { }, StandardErrorDescriptor);
 }

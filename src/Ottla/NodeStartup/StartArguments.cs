@@ -20,7 +20,7 @@ internal sealed record StartArguments(string? File, bool HasNoPropertiesFile, Lo
     /// <summary>What `ottla start --help` prints.</summary>
     public const string Help = """
         usage: ottla start [FILE.properties] [--override NAME=VALUE]... [--container] [--healthy]
-        Runs a node until Ctrl-C or SIGTERM.
+        Runs a node until Ctrl-C, SIGTERM or SIGHUP.
 
         Without a file, runs a single-node cluster: it listens on 127.0.0.1:9092, formats ./data automatically, and serves the console at http://127.0.0.1:8080.
         With a file, runs the node that the file configures. Format its directories once beforehand with ottla storage format.
