@@ -61,6 +61,14 @@ internal static partial class DirectoryMessages
     )]
     public static partial void NameTaken(ILogger logger, string partition, string directory, string owner);
 
+    [LoggerMessage(
+        3119,
+        LogLevel.Error,
+        "Log directory {Directory}: {What} failed because {Cause}. Other topics are not affected. "
+            + "Delete the topic, and use another name."
+    )]
+    public static partial void ReservedName(ILogger logger, string directory, string what, string cause);
+
     [LoggerMessage(3103, LogLevel.Information, "Loading logs: {Loaded} of {Total} partitions.")]
     public static partial void Loading(ILogger logger, int loaded, int total);
 

@@ -279,6 +279,8 @@ public sealed class LogDirectory
             WarnResourceShortage(fault, what);
         else if (fault is FileInUseException)
             WarnInUse(fault, what);
+        else if (fault is ReservedNameException)
+            WarnReservedName(fault, what);
         else
             Fail(fault);
         return ErrorCode.KafkaStorageError;
@@ -496,6 +498,12 @@ public sealed class LogDirectory
     {
         if (TryAcquireWarningSlot())
             DirectoryMessages.InUse(_logger, Path, what, fault.Message);
+    }
+
+    private void WarnReservedName(IOException fault, string what)
+    {
+        if (TryAcquireWarningSlot())
+            DirectoryMessages.ReservedName(_logger, Path, what, fault.Message);
     }
 
     /// <summary>

@@ -42,7 +42,12 @@ public sealed partial class OsFileSystem : IFileSystem
 
     public bool DirectoryExists(string path) => StatusOrNullIfInvalid(path) is { IsDirectory: true };
 
-    public void CreateDirectory(string path) => WrapAccessDenied(path, Directory.CreateDirectory);
+    public void CreateDirectory(string path)
+    {
+        if (IsDeviceName(path))
+            throw new ReservedNameException(path);
+        WrapAccessDenied(path, Directory.CreateDirectory);
+    }
 
     public void RestrictToOwner(string path) => WrapAccessDenied(path, target =>
         {
@@ -239,12 +244,21 @@ public sealed partial class OsFileSystem : IFileSystem
     {
         try
         {
-            return Status(path);
+            return IsDeviceName(path) ? null : Status(path);
         }
         catch (Exception invalidName) when (invalidName is ArgumentException or PathTooLongException)
         {
             return null;
         }
+    }
+
+    /// <summary>Which names are reserved depends on the version of Windows, so this lets Windows resolve it.</summary>
+    private static bool IsDeviceName(string path)
+    {
+        const string DevicePrefix = @"\\.\";
+        return OperatingSystem.IsWindows()
+            && !path.StartsWith(DevicePrefix, StringComparison.Ordinal)
+            && Path.GetFullPath(path).StartsWith(DevicePrefix, StringComparison.Ordinal);
     }
 
     /// <summary>

@@ -30,6 +30,23 @@ public sealed class WindowsRulesTests
     }
 
     [Fact]
+    public void A_topic_that_is_named_like_a_device_fails_alone()
+    {
+        _fixture.Append(("a", "1"));
+        Node.Before = call =>
+        {
+            if (call.Path.EndsWith("aux.events-0", StringComparison.Ordinal))
+                throw new ReservedNameException(call.Path);
+        };
+        var (_, error) = _fixture.Directories.GetOrCreate(new("aux.events", 0), new Uuid(9, 9), Node.Settings);
+        _fixture.Directories.Tick();
+
+        Assert.Equal(ErrorCode.KafkaStorageError, error);
+        Assert.Empty(Node.Failures);
+        Assert.Equal([(0L, "a", "1")], _fixture.Records());
+    }
+
+    [Fact]
     public void A_partition_moves_to_another_directory_while_a_consumer_reads_it()
     {
         _fixture.Append(("a", "1"));
