@@ -187,13 +187,18 @@ public sealed class ConfigProviders
         var firstColon = reference.IndexOf(':');
         if (firstColon < 0 || !_providers.TryGetValue(reference[..firstColon], out var provider))
             return null;
-        var secondColon = reference.IndexOf(':', firstColon + 1);
+        var driveLength = provider.Kind == Kind.Environment ? 0 : DriveLengthOf(reference.AsSpan(firstColon + 1));
+        var secondColon = reference.IndexOf(':', firstColon + 1 + driveLength);
         var path = secondColon < 0 ? "" : reference[(firstColon + 1)..secondColon];
         var key = secondColon < 0 ? reference[(firstColon + 1)..] : reference[(secondColon + 1)..];
         return provider.Kind == Kind.Environment
             ? ResolveVariable(provider, path, key, out fault)
             : ResolveFile(provider, path, key, isFromClient, out fault);
     }
+
+    /// <summary>On Windows, the colon of a drive such as `C:\` does not end the path.</summary>
+    private static int DriveLengthOf(ReadOnlySpan<char> path) =>
+        OperatingSystem.IsWindows() && path is [_, ':', '\\' or '/', ..] ? "C:".Length : 0;
 
     private string? ResolveVariable(Provider provider, string path, string key, out string? fault)
     {
@@ -316,9 +321,16 @@ public sealed class ConfigProviders
             if (AllowedPaths is null)
                 return true;
             var full = normalizePath(path);
-            return AllowedPaths
-                .Select(normalizePath)
-                .Any(root => full == root || full.StartsWith(root.TrimEnd('/') + "/", StringComparison.Ordinal));
+            return AllowedPaths.Select(normalizePath).Any(root => IsAtOrBelow(full, root));
+        }
+
+        private static bool IsAtOrBelow(string path, string root)
+        {
+            var separator = Path.DirectorySeparatorChar;
+            var comparison = OperatingSystem.IsWindows()
+                ? StringComparison.OrdinalIgnoreCase
+                : StringComparison.Ordinal;
+            return (path + separator).StartsWith(root.TrimEnd(separator) + separator, comparison);
         }
     }
 }
