@@ -68,10 +68,11 @@ internal sealed class LogClosing(HostedDirectories directories, DirectoryCheckpo
     {
         foreach (var directory in flushedByVolume)
         {
-            var hasSucceeded = HostedDirectories.TryRun(directory, "flushing its logs", d =>
-                directories.Context.Files.TryFlushVolume(d.Path)
+            var isFlushed = false;
+            HostedDirectories.TryRun(directory, "flushing its logs", d =>
+                isFlushed = directories.Context.Files.TryFlushVolume(d.Path)
             );
-            if (!hasSucceeded)
+            if (!isFlushed)
                 cleanDirectories.Remove(directory);
         }
     }

@@ -17,6 +17,11 @@ public static class DiskFault
     private const int LinuxQuota = 122;
     private const int MacQuota = 69;
     private const int InputOutput = 5;
+    private const int NotPermitted = 1;
+    private const int AccessDenied = 13;
+    private const int InvalidArgument = 22;
+    private const int LinuxNotImplemented = 38;
+    private const int LinuxNotSupported = 95;
 
     // On Windows, it is 0x80070000 plus the Win32 error code.
     private const int WindowsDiskFull = unchecked((int)0x80070070);
@@ -49,6 +54,13 @@ public static class DiskFault
             TooManyFiles or TooManyFilesInSystem or NoMemory => !OperatingSystem.IsWindows(),
             _ => false,
         };
+
+    /// <summary>
+    /// Whether a Linux error means that the file system or a sandbox refuses a kind of call, and not that I/O failed.
+    /// </summary>
+    internal static bool IsRefusedCall(int errno) =>
+        OperatingSystem.IsLinux()
+        && errno is NotPermitted or AccessDenied or InvalidArgument or LinuxNotImplemented or LinuxNotSupported;
 
     /// <summary>Creates the EMFILE error for a simulated file system.</summary>
     public static IOException Shortage(string path) =>

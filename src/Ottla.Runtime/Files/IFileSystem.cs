@@ -52,7 +52,8 @@ public interface IFileSystem
     FileStatus? Status(string path);
 
     /// <summary>
-    /// Sets <see cref="FileStatus.LastWriteTime"/>. A file system that keeps no times ignores the call.
+    /// Sets <see cref="FileStatus.LastWriteTime"/>. A file system that keeps no times, or refuses to change them,
+    /// ignores the call. The file then seems newer than it is.
     /// </summary>
     void SetLastWriteTime(string path, DateTimeOffset time) { }
 
@@ -82,7 +83,7 @@ public interface IFileSystem
     void FlushDirectory(string path);
 
     /// <summary>
-    /// Flushes the whole volume of <paramref name="path"/> with syncfs, or returns false if the system lacks it. It is
+    /// Flushes the whole volume of <paramref name="path"/> with syncfs, or returns false if that cannot be used. It is
     /// faster for many dirty files: 15 ms for 2,048 files, against 179 ms one by one.
     /// </summary>
     /// <exception cref="FlushFailedException">What was written since the last flush may be lost.</exception>

@@ -113,11 +113,20 @@ public sealed partial class OsFileSystem : IFileSystem
             };
         });
 
-    public void SetLastWriteTime(string path, DateTimeOffset time) => WrapAccessDenied(path, target =>
+    public void SetLastWriteTime(string path, DateTimeOffset time)
+    {
+        try
         {
-            File.SetLastWriteTimeUtc(target, time.UtcDateTime);
-            return true;
-        });
+            File.SetLastWriteTimeUtc(path, time.UtcDateTime);
+        }
+        catch (Exception refused)
+            when (refused is UnauthorizedAccessException
+                || (refused is IOException && DiskFault.IsRefusedCall(refused.HResult))
+            )
+        {
+            // Only a file's owner may set its time, and on an SMB share that is the user who mounted it.
+        }
+    }
 
     public string RealPath(string path) => SymbolicLinks.Resolve(path);
 
@@ -172,20 +181,25 @@ public sealed partial class OsFileSystem : IFileSystem
     }
 
     /// <summary>
-    /// Flushes the whole file system that contains the path with one syncfs call. Returns false on systems other than
-    /// Linux.
+    /// Flushes the whole file system that contains the path with one syncfs call. Returns false if the system lacks or
+    /// refuses that call, or if its success would prove nothing.
     /// </summary>
     public bool TryFlushVolume(string path)
     {
-        if (!OperatingSystem.IsLinux())
+        if (!OperatingSystem.IsLinux() || !SyncFsReportsFailedWrites(Environment.OSVersion.Version))
             return false;
-        OpenAndFlushDirectory(path, static directory =>
+        var isFlushed = false;
+        OpenAndFlushDirectory(path, directory =>
         {
-            if (SyncFs(directory) != 0)
-                throw DiskFault.FromErrno(Marshal.GetLastPInvokeError(), "syncfs");
+            isFlushed = SyncFs(directory) == 0;
+            var error = Marshal.GetLastPInvokeError();
+            if (!isFlushed && !DiskFault.IsRefusedCall(error))
+                throw DiskFault.FromErrno(error, "syncfs");
         });
-        return true;
+        return isFlushed;
     }
+
+    internal static bool SyncFsReportsFailedWrites(Version linux) => linux >= new Version(5, 8);
 
     public VolumeSpace Space(string path) => WrapAccessDenied(path, target =>
         {

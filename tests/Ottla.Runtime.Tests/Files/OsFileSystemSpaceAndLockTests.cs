@@ -89,8 +89,18 @@ public sealed class OsFileSystemSpaceAndLockTests : IDisposable
         var space = _files.Space(_directory);
         Assert.InRange(space.UsableBytes, 1, space.TotalBytes);
         _files.Replace(Path.Combine(_directory, "a"), "a"u8, flush: false);
-        Assert.Equal(OperatingSystem.IsLinux(), _files.TryFlushVolume(_directory));
+        var isUsable =
+            OperatingSystem.IsLinux() && OsFileSystem.SyncFsReportsFailedWrites(Environment.OSVersion.Version);
+        Assert.Equal(isUsable, _files.TryFlushVolume(_directory));
     }
+
+    [Theory]
+    [InlineData("4.18.0.553", false)]
+    [InlineData("5.7.19", false)]
+    [InlineData("5.8.0", true)]
+    [InlineData("6.1.0", true)]
+    public void A_volume_is_flushed_only_by_a_kernel_that_reports_failed_writes(string linux, bool isTrusted) =>
+        Assert.Equal(isTrusted, OsFileSystem.SyncFsReportsFailedWrites(Version.Parse(linux)));
 
     [Fact]
     public void A_full_disk_is_distinguished_from_a_broken_one()

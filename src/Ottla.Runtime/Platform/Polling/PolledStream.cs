@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using System.Threading.Tasks.Sources;
-using Microsoft.Win32.SafeHandles;
 using Ottla.Runtime.Files;
 using Ottla.Runtime.Loops;
 using Ottla.Runtime.Network;
@@ -139,8 +138,8 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
         SendFile(file, position, length, more: false);
 
     public ValueTask SendFile(IStorageFile file, long position, int length, bool more) =>
-        length >= CopyBelowBytes && file is OsFile { Handle: var handle }
-            ? SendFileZeroCopy(handle, position, length, more)
+        length >= CopyBelowBytes && file is OsFile osFile
+            ? SendFileZeroCopy(osFile, position, length, more)
             : BufferedFileSender.Send(this, file, position, length);
 
     public void OnEvents(uint events, Turn turn)
@@ -246,19 +245,27 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
         }
     }
 
-    private async ValueTask SendFileZeroCopy(SafeFileHandle file, long position, int length, bool more)
+    private async ValueTask SendFileZeroCopy(OsFile file, long position, int length, bool more)
     {
         // sendfile has no MSG_MORE. Without the cork, each part of a response would wake the receiver.
         if (more)
             SetCork(true);
-        while (true)
+        while (length > 0)
         {
-            var sent = TrySendFile(file, position, length);
+            ThrowIfClosed();
+            _writable.Reset();
+            var sent = SendFileCall.TrySend(_socket, file.Handle, position, length);
+            if (sent == SendFileCall.Refused)
+            {
+                await BufferedFileSender.Send(this, file, position, length).ConfigureAwait(false);
+                return;
+            }
+
+            if (sent == 0)
+                await WaitUntilWritable().ConfigureAwait(false);
             position += sent;
             length -= sent;
-            if (length == 0)
-                break;
-            await WaitUntilWritable().ConfigureAwait(false);
+            _bytesSent += sent;
         }
 
         if (!more)
@@ -353,24 +360,6 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
                 break;
             if (error != LinuxSocketCalls.Interrupted)
                 throw ConnectionLost(error);
-        }
-
-        return sent;
-    }
-
-    /// <summary>Like <see cref="TrySend"/>, but with sendfile.</summary>
-    private int TrySendFile(SafeFileHandle file, long position, int length)
-    {
-        var sent = 0;
-        while (sent < length)
-        {
-            ThrowIfClosed();
-            _writable.Reset();
-            var count = SendFileCall.TrySend(_socket, file, position + sent, length - sent);
-            if (count == 0)
-                break;
-            sent += count;
-            _bytesSent += count;
         }
 
         return sent;

@@ -7,9 +7,12 @@ namespace Ottla.Runtime.Platform.Polling;
 /// <summary>Linux's sendfile(2) on a socket that does not block.</summary>
 internal static partial class SendFileCall
 {
+    /// <summary>The file system or a sandbox does not allow the call. Nothing was sent.</summary>
+    public const int Refused = -1;
+
     /// <summary>
-    /// Sends as many bytes as the socket accepts without blocking, and returns their count. Returns 0 if the send
-    /// buffer is full.
+    /// Sends as many bytes as the socket accepts without blocking, and returns their count or <see cref="Refused"/>.
+    /// Returns 0 if the send buffer is full.
     /// </summary>
     /// <exception cref="ConnectionLostException">The connection broke or was closed here.</exception>
     /// <exception cref="IOException">The file can't be read, or ends before the range does.</exception>
@@ -30,6 +33,8 @@ internal static partial class SendFileCall
                     return 0;
                 if (error == LinuxSocketCalls.Interrupted)
                     continue;
+                if (DiskFault.IsRefusedCall(error))
+                    return Refused;
                 if (IsNetworkError(error))
                     throw new ConnectionLostException($"The connection broke: {Marshal.GetPInvokeErrorMessage(error)}");
                 throw DiskFault.FromErrno(error, "Sending from the file failed");
