@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-using System.Text;
 using Ottla.Diagnosis.Snapshots;
 
 namespace Ottla.Console.Lags;
@@ -103,9 +101,17 @@ internal sealed class PeriodicLagHistory
         return points;
     }
 
-    /// <summary>A topic's name cannot contain a slash, so different pairs have different texts.</summary>
-    private static long HashOf(GroupTopic key) =>
-        BitConverter.ToInt64(SHA256.HashData(Encoding.UTF8.GetBytes($"{key.Topic}/{key.Group}")));
+    /// <summary>
+    /// A topic's name cannot contain a slash, so different pairs have different texts. .NET hashes strings with a
+    /// secret seed, so a user cannot construct a collision. A cryptographic hash would need OpenSSL.
+    /// </summary>
+    private static long HashOf(GroupTopic key)
+    {
+        var text = $"{key.Topic}/{key.Group}";
+        var high = text.GetHashCode(StringComparison.Ordinal);
+        var low = $"/{text}".GetHashCode(StringComparison.Ordinal);
+        return ((long)high << 32) | (uint)low;
+    }
 
     private readonly record struct Entry(long Hash, long Lag);
 

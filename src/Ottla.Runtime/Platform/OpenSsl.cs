@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Ottla.Runtime.Platform;
 
-/// <summary>Checks for OpenSSL, which .NET needs for password hashes on Linux.</summary>
+/// <summary>Checks for OpenSSL, which .NET needs on Linux for TLS, hashes and secure random numbers.</summary>
 /// <remarks>If it is missing, .NET aborts the process on first use, so callers must check beforehand.</remarks>
 public static class OpenSsl
 {

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Security.Cryptography.X509Certificates;
 using OpenTelemetry.Exporter;
+using Ottla.Runtime.Platform;
 using Ottla.Security.Settings;
 
 namespace Ottla.Otlp;
@@ -62,6 +63,10 @@ internal sealed class OtlpSettings(IReadOnlyDictionary<string, string> variables
     /// </summary>
     public HttpMessageHandler NewHandler(RevokedCertificates? revoked)
     {
+        var hasCertificate = (ExporterSetting("CERTIFICATE") ?? ExporterSetting("CLIENT_CERTIFICATE")) is not null;
+        if ((hasCertificate || ParseEndpoint()?.Scheme == "https") && OpenSsl.IsMissing)
+            throw new IOException(OpenSsl.Advice);
+
         var handler = revoked?.NewHttpHandler() ?? new SocketsHttpHandler();
         if (ExporterSetting("CERTIFICATE") is { } trustedCertificatesFile)
         {

@@ -7,6 +7,7 @@ using Ottla.Broker.Replication;
 using Ottla.Configuration.Settings;
 using Ottla.Metadata.Image;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Platform;
 using Ottla.Tiering;
 using Ottla.Tiering.Stores;
 
@@ -104,10 +105,14 @@ internal sealed class TieringFeature : BrokerFeature
             ? []
             : [new TieringMetrics(_manager, TieredPartitionsHere, _node.Settings.Node.Metrics.PartitionsMax)];
 
-    public override string? FindStartupError(MetadataImage image) =>
-        _manager is null
-            ? "An embedded broker does not include the S3 and Azure clients. Use a directory for tiered storage (rsm.config.storage.root), or run the ottla executable."
-            : null;
+    public override string? FindStartupError(MetadataImage image)
+    {
+        if (_manager is null)
+            return "An embedded broker does not include the S3 and Azure clients. Use a directory for tiered storage (rsm.config.storage.root), or run the ottla executable.";
+
+        // Every store needs it, for the random IDs of the segments.
+        return OpenSsl.IsMissing ? $"remote.log.storage.system.enable: {OpenSsl.Advice}" : null;
+    }
 
     public override void AfterPublish(MetadataImage image, MetadataDelta delta)
     {

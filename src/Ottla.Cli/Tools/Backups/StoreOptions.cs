@@ -47,6 +47,9 @@ internal sealed class StoreOptions(OptionParser parser)
             throw new OptionException($"--s3-endpoint has no effect without {S3Form}.");
         if (!isAzure && options.Has(_azureEndpoint))
             throw new OptionException($"--azure-endpoint has no effect without {AzureForm}.");
+        // Every store needs it, for the checksum of a manifest.
+        if (OpenSsl.IsMissing)
+            throw new ToolException(OpenSsl.Advice);
         if (isDirectory)
             return OpenDirectory(location, mayCreate, context);
 

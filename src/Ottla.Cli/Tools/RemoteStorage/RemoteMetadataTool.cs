@@ -84,6 +84,8 @@ internal sealed class RemoteMetadataTool : OptionTool
     /// <summary>Opens the bucket, container or directory. The store's fault handler rethrows.</summary>
     private static IObjectStore OpenStore(RemoteStoreSettings settings, CliContext context)
     {
+        if (settings.Directory is null && OpenSsl.IsMissing)
+            throw new ToolException(OpenSsl.Advice);
         if (settings.Azure is { } container)
             return context.OpenContainer(container, context.Security);
         if (settings.S3 is not { } bucket)
