@@ -16,11 +16,12 @@ public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
 {
     private const string InlineCompletionsVariable = "DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS";
 
+    private const string SocketThreadsVariable = "DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT";
+
     /// <summary>Fixes the number of polling threads, so that tests on a small machine can find races.</summary>
     private const string ForcedThreadsVariable = "FORCE_OTTLA_POLLING_THREADS";
 
-    /// <summary>The poller's system calls assume a 64-bit off_t and time_t.</summary>
-    private readonly bool _usesOwnPoller = polls && OperatingSystem.IsLinux() && Environment.Is64BitProcess;
+    private readonly bool _usesOwnPoller = polls && IsPollerSupported;
 
     private readonly Lock _lock = new();
     private Poller? _poller;
@@ -34,7 +35,14 @@ public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
     /// Makes .NET run socket continuations on its polling thread. Call it first in Main, because the runtime reads the
     /// setting once, when the first socket is created.
     /// </summary>
-    public static void InlineCompletions() => Environment.SetEnvironmentVariable(InlineCompletionsVariable, "1");
+    public static void InlineCompletions()
+    {
+        Environment.SetEnvironmentVariable(InlineCompletionsVariable, "1");
+
+        // .NET would then start a thread for each processor. Beside our poller, they serve only the HTTP clients.
+        if (IsPollerSupported && Environment.GetEnvironmentVariable(SocketThreadsVariable) is null)
+            Environment.SetEnvironmentVariable(SocketThreadsVariable, "1");
+    }
 
     /// <summary>
     /// Undoes <see cref="InlineCompletions"/>, for a process with a library that blocks after an await. Must precede

@@ -9,8 +9,8 @@ namespace Ottla.Runtime.Platform;
 /// </remarks>
 internal sealed class ThreadLimit(int workerThreadsMax)
 {
-    /// <summary>For the collector, timers, signal handlers, the log and the watchdogs.</summary>
-    private const int OtherThreads = 20;
+    /// <summary>For the collector, timers, signal handlers, the log, the watchdogs and .NET's sockets.</summary>
+    private const int OtherThreads = 22;
 
     /// <summary>A node cannot work with fewer threads of each kind, so it tries to start them in any case.</summary>
     private const int ThreadsOfEachKindMin = 4;
@@ -35,7 +35,7 @@ internal sealed class ThreadLimit(int workerThreadsMax)
         if (available > RelevantLimitMax)
             return;
 
-        var threadsOfEachKind = ThreadsOfEachKind(available, Environment.ProcessorCount);
+        var threadsOfEachKind = ThreadsOfEachKind(available);
         OfProcess = new ThreadLimit(threadsOfEachKind);
         ThreadPool.GetMinThreads(out var poolMin, out var completionThreadsMin);
         ThreadPool.GetMaxThreads(out _, out var completionThreadsMax);
@@ -43,9 +43,8 @@ internal sealed class ThreadLimit(int workerThreadsMax)
         ThreadPool.SetMaxThreads(threadsOfEachKind, completionThreadsMax);
     }
 
-    /// <summary>.NET's sockets take one thread for each processor.</summary>
-    public static int ThreadsOfEachKind(int availableThreads, int processors) =>
-        Math.Max(ThreadsOfEachKindMin, (availableThreads - processors - OtherThreads) / 2);
+    public static int ThreadsOfEachKind(int availableThreads) =>
+        Math.Max(ThreadsOfEachKindMin, (availableThreads - OtherThreads) / 2);
 
     /// <summary>Returns false if another worker thread would exceed the limit.</summary>
     public bool TryAddThread()

@@ -87,11 +87,11 @@ public sealed class WorkerThreadsTests
     }
 
     [Theory]
-    [InlineData(1_024, 64, 470)]
-    [InlineData(100, 16, 32)]
-    [InlineData(10, 16, 4)]
-    public void The_limit_leaves_threads_for_the_runtime(int available, int processors, int expected) =>
-        Assert.Equal(expected, ThreadLimit.ThreadsOfEachKind(available, processors));
+    [InlineData(1_024, 501)]
+    [InlineData(100, 39)]
+    [InlineData(10, 4)]
+    public void The_limit_leaves_threads_for_the_runtime(int available, int expected) =>
+        Assert.Equal(expected, ThreadLimit.ThreadsOfEachKind(available));
 
     [Fact]
     public void A_signal_is_kept_for_one_wait()
