@@ -33,11 +33,11 @@ public sealed partial class ConnectAndStreamsTests
         async Task Start(string command, params string[] output)
         {
             var typed = command.Replace("$KAFKA_HOME/libs/*", KafkaApplication.ClassPath());
-            Assert.Null(await reader.Type(new Step(0, $"{typed} # leave it running", output)));
+            Assert.Null(await reader.Type(new Step(0, typed, output) { Instruction = Step.LeaveRunning }));
         }
 
         async Task WaitFor(string command, params string[] output) =>
-            Assert.Null(await reader.Type(new Step(0, $"{command} # repeat if necessary", output)));
+            Assert.Null(await reader.Type(new Step(0, command, output) { Instruction = Step.Repeat }));
     }
 
     [GeneratedRegex(@"as `([\w.]+)`:\s+```\w+\n([^`]+)```")]

@@ -39,7 +39,7 @@ internal sealed partial record PlainCommand(string Page, int Line, string Text)
                 && !line.StartsWith("    ottla: ", StringComparison.Ordinal)
             )
             {
-                yield return new(page, at + 1, Comment().Replace(line.Trim(), ""));
+                yield return new(page, at + 1, line.Trim());
             }
         }
     }
@@ -54,7 +54,4 @@ internal sealed partial record PlainCommand(string Page, int Line, string Text)
 
     [GeneratedRegex("^```(console|csharp|java|python|go|js|json|yaml|nginx|powershell|properties|text)$")]
     private static partial Regex ConsoleOrSource();
-
-    [GeneratedRegex(" +# .*")]
-    private static partial Regex Comment();
 }

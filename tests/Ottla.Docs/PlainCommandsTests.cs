@@ -137,6 +137,17 @@ public sealed partial class PlainCommandsTests
         }
     }
 
+    /// <summary>At a prompt, zsh passes `#` and the words after it to the program.</summary>
+    [Fact]
+    public void No_command_ends_with_a_comment()
+    {
+        var steps =
+            from page in PagesTests.Pages.Select(static page => page.Data).Append("../README.md")
+            from step in Step.Of(File.ReadAllLines(Path.Combine(PagesTests.Folder, page)))
+            select new PlainCommand(page, step.Line, step.Command);
+        Assert.DoesNotContain(steps.Concat(PlainCommand.All), static command => Comment().IsMatch(command.Text));
+    }
+
     [Fact]
     public async Task No_command_is_left_out()
     {
@@ -191,6 +202,9 @@ public sealed partial class PlainCommandsTests
         @"^(dotnet run .*--project src/Ottla -- |out/ottla |ottla (help|start|storage|tools|console) (?!config/|password)|ottla [a-z-]+( \.\.\.)?$)"
     )]
     private static partial Regex Program();
+
+    [GeneratedRegex(@"\s#")]
+    private static partial Regex Comment();
 
     // Matches the mere name of a tool, without a command line.
     [GeneratedRegex(@"^ottla ([a-z][a-z-]+)( \.\.\.)?$")]

@@ -101,7 +101,8 @@ internal sealed partial class Reader : IDisposable
     /// <summary>Starts a long-running command, and waits until it prints that it is ready.</summary>
     public async Task Starts(string command, string awaited = "serves PLAINTEXT://127.0.0.1:9092")
     {
-        var printed = await Type(new Step(0, command, ["…", $"… {awaited} …"]));
+        var step = new Step(0, command, ["…", $"… {awaited} …"]) { Instruction = Step.LeaveRunning };
+        var printed = await Type(step);
         Assert.True(printed is null, $"$ {command}\nprinted\n{printed}");
     }
 

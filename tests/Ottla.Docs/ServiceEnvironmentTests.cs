@@ -87,7 +87,7 @@ public sealed class ServiceEnvironmentTests
     }
 
     private static string StartWith(string variables) =>
-        $"env -u OTTLA_HTTP_LISTENER {variables} ottla start server.properties # leave it running";
+        $"env -u OTTLA_HTTP_LISTENER {variables} ottla start server.properties";
 
     private static async Task<Reader> WithFormattedNode()
     {

@@ -5,16 +5,23 @@ namespace Ottla.Docs;
 /// <summary>A command on a page, with its documented output.</summary>
 /// <remarks>
 /// Within a line, `…` matches any text. On its own, it matches any lines. The amount of white space is ignored.
+/// The line <see cref="LeaveRunning"/> or <see cref="Repeat"/> above a block applies to its last command.
 /// </remarks>
 internal sealed partial record Step(int Line, string Command, IReadOnlyList<string> Output)
 {
+    public const string LeaveRunning = "<!-- leave it running -->";
+    public const string Repeat = "<!-- repeat if necessary -->";
+
     private const string Anything = "…";
 
+    /// <summary>What the hidden line above the block says about this command.</summary>
+    public string Instruction { get; init; } = "";
+
     /// <summary>The command starts a node or a lab, which keeps running during the next steps.</summary>
-    public bool StaysUp => StayingUp().IsMatch(Command);
+    public bool StaysUp => Instruction == LeaveRunning || StayingUp().IsMatch(Command);
 
     /// <summary>The command changes nothing, so it may be repeated until its output matches.</summary>
-    public bool IsReadOnly => ReadOnlyCommand().IsMatch(Command);
+    public bool IsReadOnly => Instruction == Repeat || ReadOnlyCommand().IsMatch(Command);
 
     /// <param name="printed">The actual output, without notices about waiting.</param>
     public bool Matches(string printed)
@@ -39,6 +46,7 @@ internal sealed partial record Step(int Line, string Command, IReadOnlyList<stri
         {
             if (page[at].Trim() != "```console")
                 continue;
+            var lineAbove = at > 0 ? page[at - 1].Trim() : "";
             for (at++; at < page.Length && page[at].Trim() != "```"; )
             {
                 var line = at + 1;
@@ -58,7 +66,8 @@ internal sealed partial record Step(int Line, string Command, IReadOnlyList<stri
                         output.Add(page[at]);
                 }
 
-                yield return new Step(line, command, output);
+                var isLast = at < page.Length && page[at].Trim() == "```";
+                yield return new Step(line, command, output) { Instruction = isLast ? lineAbove : "" };
             }
         }
     }
@@ -68,14 +77,11 @@ internal sealed partial record Step(int Line, string Command, IReadOnlyList<stri
     [GeneratedRegex(@"\s+")]
     private static partial Regex Spaces();
 
-    [GeneratedRegex(
-        "^((out/)?ottla|dotnet run .* --) (start|lab [0-9]|console --)|kafka-server-start|# leave it running$"
-    )]
+    [GeneratedRegex("^((out/)?ottla|dotnet run .* --) (start|lab [0-9]|console --)|kafka-server-start")]
     private static partial Regex StayingUp();
 
     [GeneratedRegex(
         "^(ottla|kafka).* (--describe|--list|--explain|status)( |$)|^ottla get-offsets|^ottla rebalance (?!.*--(execute|cancel))"
-            + "|# repeat if necessary$"
     )]
     private static partial Regex ReadOnlyCommand();
 }
