@@ -45,6 +45,9 @@ public sealed class MemoryFileSystem(bool canCrash = false, int pageBytes = Memo
     /// </summary>
     public bool HasWindowsRules { get; init; }
 
+    /// <summary>Whether <see cref="TryFlushVolume"/> does nothing and returns false.</summary>
+    internal bool RefusesVolumeFlush { get; set; }
+
     public long UsedBytes => Volatile.Read(ref _usedBytes);
 
     /// <summary>The number of open handles.</summary>
@@ -285,6 +288,8 @@ public sealed class MemoryFileSystem(bool canCrash = false, int pageBytes = Memo
 
     public bool TryFlushVolume(string path)
     {
+        if (RefusesVolumeFlush)
+            return false;
         lock (_gate)
         {
             var files = new List<MemoryFile>();

@@ -302,6 +302,28 @@ public sealed class StartAndStopTests
         }
     }
 
+    [Theory]
+    [InlineData(0, true)]
+    [InlineData(1, false)]
+    public void A_refused_volume_flush_never_justifies_the_clean_shutdown_marker(int allowedFlushes, bool isClean)
+    {
+        var node = new DirectoriesFixture();
+        var before = node.Start();
+        for (var i = 0; i < 100; i++)
+            node.Log(before, i).Log.AppendOne(Batches.Of("one"));
+        before.Tick();
+        node.Before = call =>
+        {
+            if (call.Operation == FileOperation.FlushVolume)
+                node.Disk.RefusesVolumeFlush = allowedFlushes-- <= 0;
+        };
+        before.Close(Epoch);
+        node.Disk.Crash();
+
+        Assert.Equal(isClean, node.Names("/a").Contains(CleanShutdownFile.FileName));
+        Assert.Equal(100, node.Start().Logs.Count(hosted => hosted.Log.Values().SequenceEqual(["one"])));
+    }
+
     [Fact]
     public void Many_dirty_logs_are_closed_with_volume_flushes_and_survive_a_crash_at_any_of_them()
     {
