@@ -13,7 +13,6 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 120
     container:
-      # The native executable needs a glibc that is at least as new as the one it was linked with.
       image: debian:12
       # buildah and mmdebstrap mount file systems.
       options: --privileged
@@ -40,6 +39,8 @@ jobs:
         with:
           dotnet-version: 10.0.x
       - uses: azure/setup-helm@v4
+      # packaging/build installs an older glibc with it, to link against.
+      - uses: mamba-org/setup-micromamba@v2
       - run: packaging/build archives debs tool libraries bom image chart
       - run: packaging/nuget/check-api Release
       - run: packaging/check-hardening artifacts/programs/linux-*/ottla
