@@ -20,7 +20,7 @@ using Ottla.Tiering.S3;
 
 namespace Ottla.EntryPoints;
 
-/// <summary>`ottla start`: runs a node until SIGTERM or Ctrl-C.</summary>
+/// <summary>`ottla start`: runs a node until Ctrl-C, SIGTERM or SIGHUP.</summary>
 /// <remarks>
 /// The exit status is 0 after a clean stop, 1 if the node could not start, and 70 (EX_SOFTWARE) after a fatal error.
 /// </remarks>
@@ -101,7 +101,8 @@ internal static class Start
         // Disk I/O blocks thread pool threads, so the pool must be able to add threads without delay.
         PoolScheduler.AllowBlocking();
         ThreadLimit.ApplyToProcess();
-        using var transport = new OsTransport();
+        var slowLookups = new SlowLookupLog(logs.CreateLogger(nameof(Start)));
+        using var transport = new OsTransport { OnSlowLookup = slowLookups.Report };
         var variables = Variables.OfProcess();
         var otlp = new OtlpSettings(variables);
 
@@ -116,8 +117,8 @@ internal static class Start
         };
 
         var exitStatus = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnStopSignal);
-        using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnStopSignal);
+        using var signals = new StopSignals(OnStopSignal);
+        WindowsChildProcess.OnStopRequest(RequestStop);
 
         try
         {
@@ -142,6 +143,11 @@ internal static class Start
         {
             // Suppress the default termination, so that the node can shut down gracefully.
             signal.Cancel = true;
+            RequestStop();
+        }
+
+        void RequestStop()
+        {
             exitStatus.TrySetResult(0);
             stop.Cancel();
         }
