@@ -89,6 +89,7 @@ internal sealed class AlterConfigsAtBroker(ControllerLink controller, BrokerConf
         var requester = new Asker(context.ApiKey.ToString(), context.ClientId, context.ClientHost)
         {
             User = context.Principal.Name,
+            IsForwarded = true,
         };
         (var response, context.ControllerError) = await controller
             .Send<AlterConfigsRequest, AlterConfigsResponse, AlterConfigs>(

@@ -88,10 +88,12 @@ internal sealed class IncrementalAlterConfigsAtNode(
         if (!isFullyHandledLocally)
         {
             request.Resources = resourcesToForward;
+
+            // A request that this node's broker has validated counts as forwarded, also for the node's own controller.
             var requester = new Asker(context.ApiKey.ToString(), context.ClientId, context.ClientHost)
             {
                 User = context.Principal.Name,
-                IsForwarded = context.IsForwarded,
+                IsForwarded = context.IsForwarded || validator is not null,
             };
 
             // If this request arrived in an Envelope, a ControllerError of NOT_CONTROLLER makes the forwarding broker

@@ -177,7 +177,7 @@ public sealed class ConfigControl
             return new Verdict(outcome.Error, outcome.Message);
 
         var isBroker = resource.Type == ConfigResourceType.Broker;
-        if (isBroker && CordonRules.Validate(_state.Image, resource, changes, outcome.Configs) is { } cordonError)
+        if (isBroker && ValidateCordons(resource, changes, outcome.Configs) is { } cordonError)
             return new Verdict(cordonError.Error, cordonError.Message);
 
         if (resource == ConfigResource.DefaultBroker && ValidateLimits(outcome.Configs) is { } limitError)
@@ -198,6 +198,19 @@ public sealed class ConfigControl
             AddConfigRecords(resource, name, value, records);
 
         return Verdict.Ok;
+    }
+
+    private ConfigRefusal? ValidateCordons(
+        ConfigResource broker,
+        List<ConfigChange> changes,
+        IReadOnlyDictionary<string, string> after
+    )
+    {
+        var refusal = CordonRules.Validate(_state.Image, broker, changes, after);
+        if (refusal is not null || IsRequestForwarded)
+            return refusal;
+
+        return CordonRules.ValidateWithoutBroker(_state.Image.Configs.Of(broker), after);
     }
 
     /// <summary>If no broker has checked the limits, the controller assumes that brokers have its heap.</summary>

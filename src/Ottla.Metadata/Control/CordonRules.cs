@@ -4,9 +4,9 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Metadata.Control;
 
-/// <summary>Ties changes of `cordoned.log.dirs` to the metadata version that has cordons (KIP-1066).</summary>
+/// <summary>Validates changes of `cordoned.log.dirs` against the cluster's metadata (KIP-1066).</summary>
 /// <remarks>
-/// Brokers apply it as well as the controller, because a controller of an older Kafka release stores any config.
+/// Brokers check the metadata version too, because a controller of an older Kafka release stores any config.
 /// </remarks>
 internal static class CordonRules
 {
@@ -44,6 +44,25 @@ internal static class CordonRules
             ErrorCode.InvalidConfig,
             $"The {ConfigName} configuration value cannot be set because it requires metadata.version >= 4.3-IV0. "
                 + $"The cluster is at {version.Name}. If no node has to run an older release, raise it with: {UpgradeCommand}"
+        );
+    }
+
+    /// <summary>
+    /// Validates a change that no broker has checked. Only a broker knows its paths, so as in Kafka, such a change may
+    /// only remove entries.
+    /// </summary>
+    public static ConfigRefusal? ValidateWithoutBroker(
+        IReadOnlyDictionary<string, string> before,
+        IReadOnlyDictionary<string, string> after
+    )
+    {
+        if (!PathsIn(after).Except(PathsIn(before)).Any())
+            return null;
+
+        return new ConfigRefusal(
+            ErrorCode.InvalidConfig,
+            $"A controller can only remove entries from {ConfigName}, because it does not know the broker's paths. "
+                + "To add one, use --bootstrap-server while that broker is running."
         );
     }
 

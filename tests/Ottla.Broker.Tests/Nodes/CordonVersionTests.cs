@@ -7,7 +7,7 @@ using Ottla.TestSupport.Nodes;
 
 namespace Ottla.Broker.Tests.Nodes;
 
-/// <summary>Cordons in a cluster whose metadata.version is 4.2, and so has none.</summary>
+/// <summary>The cordons that a cluster refuses. With metadata.version 4.2, it has none.</summary>
 public sealed class CordonVersionTests
 {
     private const string Cordon = "cordoned.log.dirs";
@@ -22,24 +22,26 @@ public sealed class CordonVersionTests
     {
         await using var node = await TestNode.Start(_files);
         using var client = await WireClient.Connect(atController ? node.ControllerPort : node.Port);
-        var replacement = new AlterConfigsRequest
-        {
-            Resources =
-            [
-                new()
-                {
-                    ResourceType = BrokerResource,
-                    ResourceName = "1",
-                    Configs = [new() { Name = Cordon, Value = "*" }],
-                },
-            ],
-        };
 
-        var replaced = await client.Call<AlterConfigsResponse>(replacement, 2);
-
-        Assert.Equal(ErrorCode.InvalidConfig, replaced.Responses[0].ErrorCode);
+        Assert.Equal(ErrorCode.InvalidConfig, await Replace(client, "*"));
         Assert.Equal(ErrorCode.InvalidConfig, await Alter(client, ConfigOperation.Set, "*"));
         Assert.Equal(ErrorCode.InvalidConfig, await Alter(client, ConfigOperation.Append, "/data"));
+    }
+
+    [Fact]
+    public async Task A_controller_removes_cordons_but_leaves_new_ones_to_the_broker()
+    {
+        await using var node = await TestNode.Start(FormattedDisk.Of("4.3"));
+        using var broker = await node.Connect();
+        using var controller = await WireClient.Connect(node.ControllerPort);
+
+        Assert.Equal(ErrorCode.InvalidConfig, await Alter(controller, ConfigOperation.Set, "/missing"));
+        Assert.Equal(ErrorCode.InvalidConfig, await Replace(controller, "/missing"));
+        Assert.Equal(ErrorCode.None, await Alter(broker, ConfigOperation.Set, "*"));
+        Assert.Equal(ErrorCode.None, await Replace(controller, "*"));
+        Assert.Equal(ErrorCode.InvalidConfig, await Alter(controller, ConfigOperation.Append, "/missing"));
+        Assert.Equal(ErrorCode.None, await Alter(controller, ConfigOperation.Delete, value: null));
+        Assert.Equal(ErrorCode.None, await Replace(broker, "*"));
     }
 
     [Fact]
@@ -109,6 +111,23 @@ public sealed class CordonVersionTests
 
     private static async Task<bool> IsDescribedAsCordoned(WireClient client) =>
         (await client.Call<DescribeLogDirsResponse>(new DescribeLogDirsRequest(), 5)).Results[0].IsCordoned;
+
+    private static async Task<ErrorCode> Replace(WireClient client, string value)
+    {
+        var request = new AlterConfigsRequest
+        {
+            Resources =
+            [
+                new()
+                {
+                    ResourceType = BrokerResource,
+                    ResourceName = "1",
+                    Configs = [new() { Name = Cordon, Value = value }],
+                },
+            ],
+        };
+        return (await client.Call<AlterConfigsResponse>(request, 2)).Responses[0].ErrorCode;
+    }
 
     private static async Task<ErrorCode> Alter(WireClient client, ConfigOperation operation, string? value)
     {
