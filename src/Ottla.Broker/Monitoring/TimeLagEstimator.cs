@@ -22,6 +22,7 @@ namespace Ottla.Broker.Monitoring;
 /// <item>The committed offset is older than the history, such as after a restart. Only then is the record's timestamp
 /// used, because a producer can set it to any time.</item>
 /// </list>
+/// <para>The lookup is repeated when the log start offset has passed the record that it found.</para>
 /// </remarks>
 internal sealed class TimeLagEstimator
 {
@@ -128,7 +129,14 @@ internal sealed class TimeLagEstimator
         // A lookup can fail. Move these offsets to the back of the queue, so that their retries do not starve others.
         foreach (var (position, _) in due)
             _laggingOffsets[position].QueuedInScrape = _currentScrape;
-        return due.Count == 0 ? Task.FromResult(found) : LookUp(due, found);
+
+        var settled = found
+            .Keys.Except(due.Select(static lookup => lookup.Position))
+            .Where(position => !_endOffsets.MissedLastRefresh(position.Partition))
+            .Select(position => (Position: position, End: _endOffsets.FindHistory(position.Partition)!.LatestOffset))
+            .Where(lookup => found[lookup.Position].Offset < lookup.End)
+            .ToList();
+        return due.Count + settled.Count == 0 ? Task.FromResult(found) : LookUp(due, settled, found);
     }
 
     private static bool MayChange(FirstRecord? known, EndOffsetHistory history) =>
@@ -148,14 +156,19 @@ internal sealed class TimeLagEstimator
         return isUnchangedSinceLastScrape || isOlderThanHistory;
     }
 
+    /// <param name="settled">The offsets that need another lookup only if their record has been deleted.</param>
     private async Task<Dictionary<Position, FirstRecord>> LookUp(
         List<(Position Position, long End)> due,
+        List<(Position Position, long End)> settled,
         Dictionary<Position, FirstRecord> found
     )
     {
-        var partitions = due.Select(static lookup => lookup.Position.Partition);
+        var partitions = due.Concat(settled).Select(static lookup => lookup.Position.Partition);
         var logStartOffsets = await _lookups.ListOffsets(partitions, PartitionLookups.Earliest).ConfigureAwait(false);
-        foreach (var (position, end) in due)
+        var deleted = settled.Where(lookup =>
+            found[lookup.Position].Offset < logStartOffsets.GetValueOrDefault(lookup.Position.Partition)
+        );
+        foreach (var (position, end) in deleted.Concat(due).Take(LookupsMax))
         {
             if (!logStartOffsets.TryGetValue(position.Partition, out var logStartOffset))
                 continue;

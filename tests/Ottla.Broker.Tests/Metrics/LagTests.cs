@@ -62,6 +62,40 @@ public sealed class LagTests
     }
 
     [Fact]
+    public async Task The_time_lag_follows_the_deletion_of_the_waiting_records()
+    {
+        await using var node = await TestNode.Start();
+        using var client = await node.Connect();
+        var topic = await client.CreateTopic("events");
+        foreach (var ageMs in new[] { 172_800_000, 86_400_000 })
+        {
+            using var batch = new BatchBuilder(new BatchOptions());
+            batch.Append(Batch.TimestampMs - ageMs, NullableBytes.Null, "a"u8);
+            await client.Produce(topic, new Records(batch.Build()));
+        }
+
+        await BusyNode.Commit(client, "stuck", topic, 0);
+        await LagSeconds(seconds => seconds >= 172_800);
+        await DeleteBefore(1);
+        await LagSeconds(seconds => seconds is >= 86_400 and < 172_800);
+        await DeleteBefore(2);
+        await LagSeconds(seconds => seconds == 0);
+
+        Task LagSeconds(Func<double, bool> condition) =>
+            TestWait.Until(node.Metrics, now => condition(now.GetValueOrDefault(Series("lag_seconds", "stuck"), -1)));
+
+        Task DeleteBefore(long offset)
+        {
+            var request = new DeleteRecordsRequest
+            {
+                Topics = [new() { Name = "events", Partitions = [new() { Offset = offset }] }],
+                TimeoutMs = 30_000,
+            };
+            return client.Call<DeleteRecordsResponse>(request, 2);
+        }
+    }
+
+    [Fact]
     public async Task A_transaction_marker_causes_no_time_lag()
     {
         await using var node = await TestNode.Start(("transaction.state.log.replication.factor", "1"));
