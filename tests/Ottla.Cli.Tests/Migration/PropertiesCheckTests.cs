@@ -88,6 +88,7 @@ public sealed class PropertiesCheckTests
 
         Assert.Contains("Found 2 blockers", run.Out);
         Assert.Contains("a.Names", run.Out);
+        Assert.Single(run.Lines, line => line.Contains("zookeeper.connect"));
     }
 
     [Theory]

@@ -21,7 +21,7 @@ internal sealed partial class ChangeRules(MigrationFacts facts, MigrationReport 
         {
             ReportVariables();
             ReportWarnings(node);
-            ReportIgnoredConfigs(node.Loaded.WithoutEffect);
+            ReportIgnoredConfigs(node);
         }
 
         ReportOlderRelease();
@@ -45,9 +45,13 @@ internal sealed partial class ChangeRules(MigrationFacts facts, MigrationReport 
             report.AddWarning(FindingKind.Change, "heap-variable", problem);
     }
 
+    /// <summary>These configs are reported as blockers.</summary>
+    private HashSet<string> RefusedConfigsOf(StartReview node) =>
+        [.. node.Loaded.Errors.Select(SubjectOf).Where(facts.Config.Values.ContainsKey)];
+
     private void ReportWarnings(StartReview node)
     {
-        var refusedConfigs = node.Loaded.Errors.Select(SubjectOf).Where(facts.Config.Values.ContainsKey).ToHashSet();
+        var refusedConfigs = RefusedConfigsOf(node);
         var warnings = node
             .Loaded.Warnings.Concat(node.Warnings)
             .Where(warning => !IsReportedElsewhere(SubjectOf(warning)))
@@ -66,9 +70,13 @@ internal sealed partial class ChangeRules(MigrationFacts facts, MigrationReport 
     }
 
     /// <summary>Nearly every production file tunes thread pools that Ottla lacks, so the names take one line.</summary>
-    private void ReportIgnoredConfigs(IReadOnlyList<string> notices)
+    private void ReportIgnoredConfigs(StartReview node)
     {
-        var names = notices.Select(SubjectOf).Where(name => !IsReportedElsewhere(name)).Distinct().ToList();
+        var names = node
+            .Loaded.WithoutEffect.Select(SubjectOf)
+            .Where(name => !IsReportedElsewhere(name))
+            .Except(RefusedConfigsOf(node))
+            .ToList();
         if (names.Count == 0)
             return;
 
