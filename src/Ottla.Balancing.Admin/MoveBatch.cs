@@ -13,14 +13,16 @@ namespace Ottla.Balancing.Admin;
 internal sealed class MoveBatch(AdminClient admin, IReadOnlyList<PartitionMove> moves)
 {
     /// <summary>
-    /// A move counts as superseded after this many polls in which its partition was not being reassigned but did not
-    /// have the planned replicas. A few such polls are normal, because a broker's metadata lags behind the
-    /// controller's.
+    /// A move counts as cancelled or superseded after this many polls in a row in which it was neither in progress nor
+    /// complete. A few such polls are normal, because a broker's metadata lags behind the controller's.
     /// </summary>
     private const int MismatchedPollsMax = 20;
 
     private readonly List<PartitionMove> _running = [.. moves];
-    private readonly Dictionary<TopicPartition, int> _mismatchedPolls = [];
+    private Dictionary<TopicPartition, int> _mismatchedPolls = [];
+
+    /// <summary>The replicas whose broker has begun to move them to their planned log directory.</summary>
+    private readonly HashSet<PlacedReplica> _startedDiskMoves = [];
 
     public int RunningCount => _running.Count;
 
@@ -28,6 +30,16 @@ internal sealed class MoveBatch(AdminClient admin, IReadOnlyList<PartitionMove> 
 
     /// <summary>Bytes that the running moves had copied at the last poll.</summary>
     public long CopiedBytes { get; private set; }
+
+    /// <summary>Returns a batch of moves that were started earlier.</summary>
+    public static MoveBatch InProgress(AdminClient admin, IReadOnlyList<PartitionMove> moves)
+    {
+        var batch = new MoveBatch(admin, moves);
+        batch._startedDiskMoves.UnionWith(
+            moves.SelectMany(move => move.Disks, (move, disk) => new PlacedReplica(move.Partition, disk.Broker))
+        );
+        return batch;
+    }
 
     /// <exception cref="BrokerException">A move was rejected. Others may have started.</exception>
     public async Task Start(CancellationToken cancellation)
@@ -51,6 +63,7 @@ internal sealed class MoveBatch(AdminClient admin, IReadOnlyList<PartitionMove> 
     }
 
     /// <returns>What keeps running moves from completing, as messages for the operator.</returns>
+    /// <exception cref="MovesCancelledException">Another client has cancelled a move.</exception>
     public async Task<List<string>> Poll(CancellationToken cancellation)
     {
         var reassigning = await admin.ListReassignments(cancellation).ConfigureAwait(false);
@@ -61,8 +74,20 @@ internal sealed class MoveBatch(AdminClient admin, IReadOnlyList<PartitionMove> 
             .Replicas.DescribeLogDirs([.. onlineReceivers], [.. _running.Select(move => move.Partition)], cancellation)
             .ConfigureAwait(false);
         var replicaLogs = new ReplicaLogIndex(logDirs);
+        ForgetFailedDiskMoves(replicaLogs);
         var notReassigning = _running.FindAll(move => !reassigning.ContainsKey(move.Partition));
-        var inWrongDirectory = RemoveFinishedMoves(notReassigning, partitions, replicaLogs, online.ContainsKey);
+        var cancelled = notReassigning.FindAll(move => SeemsCancelled(move, partitions, replicaLogs));
+        var superseded = notReassigning.Except(cancelled).Where(move => SeemsSuperseded(move, partitions)).ToList();
+        CountMismatches([.. cancelled, .. superseded]);
+        if (cancelled.Exists(IsMismatchConfirmed))
+            throw new MovesCancelledException(
+                [.. cancelled.Select(move => move.Partition)],
+                _running.Except(cancelled).Count(IsInProgress)
+            );
+
+        _running.RemoveAll(IsMismatchConfirmed);
+        var reassigned = notReassigning.Except(cancelled).Except(superseded);
+        var inWrongDirectory = RemoveFinishedMoves(reassigned, partitions, replicaLogs, online.ContainsKey);
 
         // Request the directories again, because a broker forgets the directory for a new replica when it restarts.
         await MoveToDirectories(inWrongDirectory, cancellation).ConfigureAwait(false);
@@ -72,31 +97,74 @@ internal sealed class MoveBatch(AdminClient admin, IReadOnlyList<PartitionMove> 
             .Where(move => partitions.ContainsKey(move.Partition))
             .SelectMany(move => DescribeObstacles(move, partitions[move.Partition], replicaLogs, online.ContainsKey));
         return [.. obstacles.Distinct()];
+
+        bool IsInProgress(PartitionMove move) =>
+            reassigning.ContainsKey(move.Partition)
+            || !move.Disks.All(disk => replicaLogs.IsInTargetDirectory(move.Partition, disk));
     }
 
-    /// <summary>Stops tracking the moves that are complete or superseded, or whose topic was deleted.</summary>
+    /// <summary>A copy also ends when a log directory fails. Requesting it again reports that error.</summary>
+    private void ForgetFailedDiskMoves(ReplicaLogIndex replicaLogs) =>
+        _startedDiskMoves.ExceptWith(
+            from move in _running
+            from disk in move.Disks
+            where replicaLogs.HasFailed(move.Partition, disk)
+            select new PlacedReplica(move.Partition, disk.Broker)
+        );
+
+    /// <summary>
+    /// Whether a partition that is not being reassigned is back at its original replicas, or a broker has dropped the
+    /// copy that it was building in another log directory.
+    /// </summary>
+    private bool SeemsCancelled(
+        PartitionMove move,
+        Dictionary<TopicPartition, PartitionDescription> partitions,
+        ReplicaLogIndex replicaLogs
+    )
+    {
+        if (!partitions.TryGetValue(move.Partition, out var current))
+            return false;
+
+        var replicas = current.Replicas.ToHashSet();
+        if (!replicas.SetEquals(move.To))
+            return replicas.SetEquals(move.From);
+
+        return move.Disks.Any(disk =>
+            _startedDiskMoves.Contains(new PlacedReplica(move.Partition, disk.Broker))
+            && replicaLogs.IsOnlyOutsideTargetDirectory(move.Partition, disk)
+        );
+    }
+
+    private static bool SeemsSuperseded(
+        PartitionMove move,
+        Dictionary<TopicPartition, PartitionDescription> partitions
+    ) => partitions.TryGetValue(move.Partition, out var current) && !current.Replicas.ToHashSet().SetEquals(move.To);
+
+    private void CountMismatches(List<PartitionMove> mismatched) =>
+        _mismatchedPolls = mismatched.ToDictionary(
+            move => move.Partition,
+            move => _mismatchedPolls.GetValueOrDefault(move.Partition) + 1
+        );
+
+    private bool IsMismatchConfirmed(PartitionMove move) =>
+        _mismatchedPolls.GetValueOrDefault(move.Partition) > MismatchedPollsMax;
+
+    /// <summary>Stops tracking the moves that are complete, or whose topic was deleted.</summary>
     /// <returns>The moves that have their planned replicas, but not yet in the planned log directories.</returns>
     private List<PartitionMove> RemoveFinishedMoves(
-        List<PartitionMove> notReassigning,
+        IEnumerable<PartitionMove> reassigned,
         Dictionary<TopicPartition, PartitionDescription> partitions,
         ReplicaLogIndex replicaLogs,
         Func<int, bool> isOnline
     )
     {
         var inWrongDirectory = new List<PartitionMove>();
-        foreach (var move in notReassigning)
+        foreach (var move in reassigned)
         {
-            if (!partitions.TryGetValue(move.Partition, out var current))
+            if (!partitions.ContainsKey(move.Partition))
             {
                 // The topic was deleted.
                 _running.Remove(move);
-                continue;
-            }
-
-            var hasPlannedReplicas = current.Replicas.ToHashSet().SetEquals(move.To);
-            if (!hasPlannedReplicas)
-            {
-                CountMismatchAndDropIfSuperseded(move);
                 continue;
             }
 
@@ -155,14 +223,6 @@ internal sealed class MoveBatch(AdminClient admin, IReadOnlyList<PartitionMove> 
             .ToDictionary(partition => partition.Key, partition => partition.Value);
     }
 
-    private void CountMismatchAndDropIfSuperseded(PartitionMove move)
-    {
-        var mismatches = _mismatchedPolls.GetValueOrDefault(move.Partition) + 1;
-        _mismatchedPolls[move.Partition] = mismatches;
-        if (mismatches > MismatchedPollsMax)
-            _running.Remove(move);
-    }
-
     private async Task MoveToDirectories(List<PartitionMove> movesToPlace, CancellationToken cancellation)
     {
         var targets = movesToPlace
@@ -171,9 +231,16 @@ internal sealed class MoveBatch(AdminClient admin, IReadOnlyList<PartitionMove> 
                 (move, disk) => (Replica: new PlacedReplica(move.Partition, disk.Broker), disk.To)
             )
             .ToDictionary(target => target.Replica, target => target.To);
+
+        // A repeated request could restart a move that an operator has just cancelled.
+        foreach (var started in _startedDiskMoves)
+            targets.Remove(started);
         var errors = await admin.Replicas.MoveToDirectories(targets, cancellation).ConfigureAwait(false);
         foreach (var (replica, error) in errors)
         {
+            if (error == ErrorCode.None)
+                _startedDiskMoves.Add(replica);
+
             // REPLICA_NOT_AVAILABLE means that the replica does not exist yet. The broker remembers the directory for
             // it.
             if (error is not (ErrorCode.None or ErrorCode.ReplicaNotAvailable or ErrorCode.UnknownTopicOrPartition))

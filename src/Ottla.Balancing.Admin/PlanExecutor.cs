@@ -24,7 +24,10 @@ public readonly record struct MoveProgress(int Completed, int Total, long Copied
 /// Executors and the controller's automatic balancer mark their entries in a topic's throttled replicas config. That
 /// mark (<c>IsThrottledByBalancer</c>) distinguishes their moves from an operator's reassignments.
 /// </para>
-/// <para>One caller at a time. A failed request throws <see cref="BrokerException"/>.</para>
+/// <para>
+/// One caller at a time. A failed request throws <see cref="BrokerException"/>. If another client cancels a move, the
+/// executor starts no further one, and throws <see cref="MovesCancelledException"/>.
+/// </para>
 /// </remarks>
 public sealed class PlanExecutor
 {
@@ -87,7 +90,8 @@ public sealed class PlanExecutor
         var moves = active.Select(found => found.Move).ToList();
         await ReplaceThrottles(moves.FindAll(move => _throttles.IsThrottledByBalancer(move.Partition)), cancellation)
             .ConfigureAwait(false);
-        await WaitForBatch(new MoveBatch(_admin, moves), InitialProgress(moves), cancellation).ConfigureAwait(false);
+        await WaitForBatch(MoveBatch.InProgress(_admin, moves), InitialProgress(moves), cancellation)
+            .ConfigureAwait(false);
     }
 
     /// <returns>

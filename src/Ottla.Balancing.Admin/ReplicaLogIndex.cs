@@ -37,6 +37,13 @@ internal sealed class ReplicaLogIndex(IReadOnlyDictionary<int, IReadOnlyList<Log
     public bool IsInFailedDirectory(TopicPartition partition, int broker) =>
         HasFailedDirectory(broker) && !_logsByPartition[partition].Any(log => log.Broker == broker && !log.IsFuture);
 
+    /// <summary>Whether the directory that the replica is in, or its target directory, has failed.</summary>
+    public bool HasFailed(TopicPartition partition, DiskMove move) =>
+        IsInFailedDirectory(partition, move.Broker)
+        || directories
+            .GetValueOrDefault(move.Broker, [])
+            .Any(found => found.Path == move.To && found.Error != ErrorCode.None);
+
     public long CopiedBytes(PartitionMove move) =>
         move.Receivers.Sum(broker => Math.Min(move.Bytes, SmallestLogBytes(move.Partition, broker)));
 
@@ -54,6 +61,13 @@ internal sealed class ReplicaLogIndex(IReadOnlyDictionary<int, IReadOnlyList<Log
             return false;
 
         return !logsOnBroker[0].IsFuture && logsOnBroker[0].Path == move.To;
+    }
+
+    /// <summary>Whether the broker has the replica, but neither it nor a copy is in the target directory.</summary>
+    public bool IsOnlyOutsideTargetDirectory(TopicPartition partition, DiskMove move)
+    {
+        var logsOnBroker = _logsByPartition[partition].Where(log => log.Broker == move.Broker).ToList();
+        return logsOnBroker.Count > 0 && logsOnBroker.TrueForAll(log => log.Path != move.To);
     }
 
     /// <summary>The reassignments, and the moves between log directories.</summary>

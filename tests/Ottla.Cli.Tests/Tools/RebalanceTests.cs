@@ -55,15 +55,45 @@ public sealed class RebalanceTests : IAsyncDisposable
         Assert.Contains("No moves are needed.", (await Succeeds()).Lines);
     }
 
+    [Theory, Long]
+    [InlineData(2, "The throttles were removed.")]
+    [InlineData(1, "Moves in progress continue with their throttle.")]
+    public async Task A_run_stops_when_an_operator_cancels_moves(int cancelledCount, string nextStep)
+    {
+        await StartWithTopicOnBrokerOne();
+        var running = _cluster.Run("rebalance", "--execute --throttle 1");
+        var moving = await TestWait.Until(() => _cluster.Admin.ListReassignments(), active => active.Count == 2);
+        var cancellations = moving.Keys.Take(cancelledCount).ToDictionary(key => key, IReadOnlyList<int>? (_) => null);
+        await _cluster.Admin.Replicas.Reassign(cancellations, mayChangeFactor: true);
+
+        await AssertStopped(running, nextStep);
+        Assert.Equal(2 - cancelledCount, (await _cluster.Admin.ListReassignments()).Count);
+        await _cluster.WaitForMetadata();
+        Assert.Equal(cancelledCount == 2, (await _cluster.Throttles()).Count == 0);
+    }
+
+    [Fact, Long]
+    public async Task A_run_stops_when_its_moves_between_log_directories_are_cancelled()
+    {
+        await StartWithCordonedDirectory();
+        var running = _cluster.Run("rebalance", "--execute --throttle 1");
+        await TestWait.Until(CountFutureReplicas, count => count == 2);
+
+        Assert.StartsWith("Cancelled 2 moves", (await Succeeds("--cancel")).Out);
+        await AssertStopped(running, "The throttles were removed.");
+        Assert.Equal(0, await CountFutureReplicas());
+
+        async Task<int> CountFutureReplicas()
+        {
+            var directories = (await _cluster.Admin.Replicas.DescribeLogDirs([1]))[1];
+            return directories.Sum(directory => directory.Replicas.Count(replica => replica.IsFuture));
+        }
+    }
+
     [Fact]
     public async Task A_cordoned_log_directory_is_emptied()
     {
-        await StartWithTopicOnBrokerOne(brokers: 1);
-        await _cluster.Configure(ConfigResourceType.Broker, "1", "cordoned.log.dirs", "/a");
-        await TestWait.Until(
-            () => _cluster.Admin.Replicas.DescribeLogDirs([1]),
-            described => described[1].Any(directory => directory.IsCordoned)
-        );
+        await StartWithCordonedDirectory();
         Assert.Contains("2 log directory moves", (await Succeeds("--execute")).Out);
         var directories = (await _cluster.Admin.Replicas.DescribeLogDirs([1]))[1];
         Assert.Equal(
@@ -187,6 +217,25 @@ public sealed class RebalanceTests : IAsyncDisposable
         await _cluster.WaitForMetadata();
         Assert.Equal(0, await _cluster.Metric(series));
         Assert.DoesNotContain("_schemas", (await _cluster.Run("doctor")).Out);
+    }
+
+    private static async Task AssertStopped(Task<ToolRun> running, string nextStep)
+    {
+        await TestWait.Until(() => running.IsCompleted);
+        var run = await running;
+        Assert.Equal(1, run.Status);
+        Assert.StartsWith("Stopped, because another client has cancelled the move", run.Error);
+        Assert.Contains(nextStep, run.Error);
+    }
+
+    private async Task StartWithCordonedDirectory()
+    {
+        await StartWithTopicOnBrokerOne(brokers: 1);
+        await _cluster.Configure(ConfigResourceType.Broker, "1", "cordoned.log.dirs", "/a");
+        await TestWait.Until(
+            () => _cluster.Admin.Replicas.DescribeLogDirs([1]),
+            described => described[1].Any(directory => directory.IsCordoned)
+        );
     }
 
     private async Task StartWithTopicOnBrokerOne(int brokers = 2)

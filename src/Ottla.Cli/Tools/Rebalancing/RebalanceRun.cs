@@ -127,6 +127,31 @@ internal sealed class RebalanceRun(AdminClient admin, RebalanceSettings settings
         {
             throw new ToolException($"{Failures.Message(failed)}\n{HowToContinue}");
         }
+        catch (MovesCancelledException cancelled)
+        {
+            var moves = cancelled.Partitions.Count == 1 ? "move" : "moves";
+            var nextStep =
+                cancelled.RunningCount > 0 ? HowToContinue : await RemoveThrottlesAfterCancellation(executor);
+            throw new ToolException(
+                $"Stopped, because another client has cancelled the {moves} of {NameList.Of(cancelled.Partitions)}. "
+                    + $"Completed moves were kept.\n{nextStep}"
+            );
+        }
+    }
+
+    /// <returns>What the operator can do next.</returns>
+    private async Task<string> RemoveThrottlesAfterCancellation(PlanExecutor executor)
+    {
+        const string howToRestart = "Run the same command to start the remaining moves again.";
+        try
+        {
+            await executor.RemoveThrottles(context.Cancelled);
+            return executor.HasLeftRates ? howToRestart : $"The throttles were removed. {howToRestart}";
+        }
+        catch (BrokerException failed)
+        {
+            return $"The throttles were not removed: {Failures.Message(failed)}\nUse --cancel to remove them.";
+        }
     }
 
     /// <summary>Marks the brokers that this run empties completely, and unmarks those that it fills again.</summary>
