@@ -34,12 +34,32 @@ public sealed class ConnectClientTests : IDisposable
     [InlineData("""required username="app" password="SECRET SECRET";""", "SECRET SECRET")]
     [InlineData("""{"api_key": "SECRET"}""")]
     [InlineData("Authorization: Bearer SECRET")]
+    [InlineData("Authorization: Token SECRET")]
+    [InlineData("{Proxy-Authorization=Token SECRET }")]
+    [InlineData("X-Authorization: Bearer SECRET")]
+    [InlineData("Authorization: Other a=1, b=2\n\tat Next.line", "Other a=1, b=2")]
+    [InlineData("Cookie: a=1; b=2", "a=1; b=2")]
+    [InlineData("X-Api-Key: SECRET was refused")]
+    [InlineData("X-Auth-Token:SECRET")]
+    [InlineData("TopicAuthorizationException: Topic authorization failed. Unexpected token: x")]
     [InlineData("Access denied for in-the-url", "in-the-url")]
     [InlineData("Unrecognized token 'abc': password authentication failed")]
     public void Only_the_secrets_of_a_trace_are_hidden(string trace, string secret = "SECRET")
     {
         Dictionary<string, string> config = new() { ["connection.url"] = "mysql://app:in-the-url@db" };
         Assert.Equal(trace.Replace(secret, "[hidden]"), TraceRedactor.Redact(trace, config));
+    }
+
+    [Theory]
+    [InlineData("postgres", "org.postgresql.Driver: 'postgres' failed", "org.postgresql.Driver: '[hidden]' failed")]
+    [InlineData("kafka", "org.apache.kafka.Login: not kafka.", "org.apache.kafka.Login: not [hidden].")]
+    [InlineData("kafka", "q=login%20kafka", "q=login%20[hidden]")]
+    [InlineData("1234", "port 51234, PIN 1234", "port 51234, PIN [hidden]")]
+    [InlineData("Tr0ub4dor", "appTr0ub4dor.db", "app[hidden].db")]
+    public void A_common_word_is_not_revealed_by_hiding_it_inside_a_name(string password, string trace, string shown)
+    {
+        Dictionary<string, string> config = new() { ["connection.password"] = password };
+        Assert.Equal(shown, TraceRedactor.Redact(trace, config));
     }
 
     [Fact]
