@@ -5,6 +5,7 @@ using Ottla.Configuration.Catalogs;
 using Ottla.Configuration.Settings;
 using Ottla.Diagnosis.Snapshots;
 using Ottla.Network.Pages;
+using Ottla.Protocol.Primitives;
 
 namespace Ottla.Diagnosis.Gathering;
 
@@ -105,12 +106,17 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
         {
             var directoriesByBroker = await scope.Admin.Replicas.DescribeLogDirs([broker.Id], of: null, scope.Deadline);
             var directories = directoriesByBroker[broker.Id];
-            var replicas = directories.SelectMany(directory => directory.Replicas).Where(replica => !replica.IsFuture);
-            broker.ReplicaBytes = replicas
-                .DistinctBy(replica => replica.Partition)
-                .ToDictionary(replica => replica.Partition, replica => replica.Bytes);
+            broker.ReplicaBytes = SizesOf(directories);
             broker.Directories = directories;
         });
+
+    /// <summary>Leaves out the copies that moves between log directories are building.</summary>
+    public static Dictionary<TopicPartition, long> SizesOf(IEnumerable<LogDirDescription> directories) =>
+        directories
+            .SelectMany(directory => directory.Replicas)
+            .Where(replica => !replica.IsFuture)
+            .DistinctBy(replica => replica.Partition)
+            .ToDictionary(replica => replica.Partition, replica => replica.Bytes);
 
     /// <summary>
     /// Kafka's protocol does not report slow disks, so this reads the broker's metrics. It is normal that they are

@@ -19,11 +19,22 @@ internal sealed class ConnectReader(ReadScope scope)
 
     private ClusterSnapshot Cluster => scope.Cluster;
 
-    public Task Read() =>
-        Task.WhenAll(
+    public async Task Read()
+    {
+        var groups = new ConnectorGroups(Cluster);
+        var departed = groups.Sinks.Where(sink => sink.EmptyMs is not null).OrderBy(sink => sink.EmptyMs);
+        await Task.WhenAll(
             scope.RunOptionalRead(CheckName, RequiredPermission.DescribeCluster, ReadReports),
-            ReadUnreadRecords()
+            ReadUnreadRecords(departed.SelectMany(sink => sink.UnreadPositions(Cluster)))
         );
+
+        // Every idle sink gets its first lookup before any gets its second.
+        var ranked = Cluster
+            .ConnectReports.SelectMany(report => report.Connectors ?? [])
+            .Where(connector => connector.IsIdle())
+            .SelectMany(connector => groups.UnreadPositionsOf(connector).Index());
+        await ReadUnreadRecords(ranked.OrderBy(entry => entry.Index).Select(entry => entry.Item));
+    }
 
     private async Task ReadReports()
     {
@@ -64,13 +75,9 @@ internal sealed class ConnectReader(ReadScope scope)
         return (await ActivityReader.Send(scope, broker, request)).Connect;
     }
 
-    private Task ReadUnreadRecords()
+    private Task ReadUnreadRecords(IEnumerable<Position> unread)
     {
-        var positions = SinkGroup
-            .AllOf(Cluster)
-            .Where(sink => sink.EmptyMs is not null)
-            .OrderBy(sink => sink.EmptyMs)
-            .SelectMany(sink => sink.UnreadPositions(Cluster))
+        var positions = unread
             .Where(position => !Cluster.WaitingRecords.ContainsKey(position))
             .Distinct()
             .Take(LookupsMax)

@@ -2,25 +2,29 @@ using Ottla.Client.Clusters;
 using Ottla.Client.Consuming;
 using Ottla.Diagnosis.Snapshots;
 using Ottla.Protocol.Primitives;
-using Ottla.Runtime.Text;
 
 namespace Ottla.Diagnosis.Gathering;
 
 /// <summary>Reads the offsets of the partitions that one broker leads.</summary>
 internal sealed class OffsetReader(ReadScope scope, int broker)
 {
+    public const string CheckName = "lag and traffic";
+
     private const long Latest = -1;
     private const long Earliest = -2;
 
     /// <summary>Keeps each request small enough that it does not delay the broker's other clients.</summary>
     private const int PartitionsPerRequest = 10_000;
 
+    /// <summary>The source of the leader epochs in the requests.</summary>
+    public ClusterMetadata Metadata { get; init; } = scope.Cluster.Metadata;
+
     /// <summary>
-    /// Stores each partition's start, last stable and end offset in the sample. If that fails, the diagnosis lists "lag
-    /// and traffic" as a skipped check.
+    /// Stores each partition's start, last stable and end offset in the sample. A failed request becomes a skipped
+    /// check, and a partition with an error is left to <see cref="FailedOffsetReader"/>.
     /// </summary>
     public Task ReadRanges(IEnumerable<TopicPartition> partitions, OffsetSample sample) =>
-        scope.RunOptionalRead("lag and traffic", RequiredPermission.DescribeTopics, async () =>
+        scope.RunOptionalRead(CheckName, RequiredPermission.DescribeTopics, async () =>
         {
             foreach (var chunk in partitions.Chunk(PartitionsPerRequest))
                 await ReadChunk(chunk, sample);
@@ -43,7 +47,7 @@ internal sealed class OffsetReader(ReadScope scope, int broker)
             isolation
         );
         var connection = await client.ConnectToNode(broker, ConnectionPurpose.Control, scope.Deadline);
-        var results = await send(connection, partitions, scope.Cluster.Metadata, scope.Deadline);
+        var results = await send(connection, partitions, Metadata, scope.Deadline);
         return OffsetFinder.ToFoundOffsets(results.Where(result => result.Error == ErrorCode.None));
     }
 
@@ -73,11 +77,7 @@ internal sealed class OffsetReader(ReadScope scope, int broker)
                 );
         }
 
-        var failed = partitions.Where(partition => !sample.Partitions.ContainsKey(partition)).ToList();
-        if (failed.Count > 0)
-            scope.SkipCheck(
-                $"lag and traffic in {NameList.Of(failed)}",
-                "the leader returned no offsets, as during an election"
-            );
+        foreach (var failed in partitions.Where(partition => !sample.Partitions.ContainsKey(partition)))
+            sample.FailedPartitions.Enqueue(failed);
     }
 }

@@ -48,6 +48,13 @@ internal sealed record ReadScope(AdminClient Admin, ClusterSnapshot Cluster, Can
     public Task<Connection> Connect(int broker) =>
         Admin.Calls.Cluster.ConnectToNode(broker, ConnectionPurpose.Control, Deadline);
 
+    /// <summary>Returns metadata in which the partitions' topics are newer than in the snapshot.</summary>
+    public Task<ClusterMetadata> RefreshTopicsOf(IEnumerable<TopicPartition> partitions)
+    {
+        var topics = partitions.Select(partition => partition.Topic).ToHashSet();
+        return Admin.Calls.Cluster.Refresh(topics, autoCreate: false, Deadline);
+    }
+
     /// <summary>Sends one request to a broker, without retries.</summary>
     public async Task<TResponse> Send<TRequest, TResponse>(int broker, Api<TRequest, TResponse> api, TRequest request)
         where TRequest : IRequest<TRequest>

@@ -90,7 +90,7 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
 
     /// <summary>
     /// Waits until consumers have had time to commit, and reads all offsets again, so that the diagnosis can see which
-    /// groups make progress. If the wait would pass the deadline, the check is skipped.
+    /// groups and replicas make progress. If the wait would pass the deadline, the check is skipped.
     /// </summary>
     public async Task SampleAgain(ClusterSnapshot cluster, long startedMs, CancellationToken cancellation)
     {
@@ -98,9 +98,10 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
         var dueMs = Math.Max(NowMs, cluster.Offsets.CompletedAtMs() + OffsetSample.IntervalMs);
         if (dueMs >= deadlineMs)
         {
-            cluster.SkippedChecks.Enqueue(
-                new SkippedCheck(SkippedCheck.GroupProgress, "too little of --timeout was left")
-            );
+            const string reason = "too little of --timeout was left";
+            cluster.SkippedChecks.Enqueue(new SkippedCheck(SkippedCheck.GroupProgress, reason));
+            if (cluster.Offsets.Copies.Count > 0)
+                cluster.SkippedChecks.Enqueue(new SkippedCheck(SkippedCheck.ReplicaProgress, reason));
             return;
         }
 
@@ -179,6 +180,8 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
 
     private async Task ReadSecondRound(ReadScope scope)
     {
+        new ReplicaCopyReader(scope).Sample();
+
         // Reuse the previous run's log samples and slow directories while they are fresh. Null means that they are read
         // again.
         var reusableSnapshot = NowMs - _lastExpensiveReadMs < ExpensiveReadIntervalMs ? _previous : null;
@@ -209,7 +212,8 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
             await Task.WhenAll(
                 new CommitLogReader(scope).Read(),
                 new KeySampler(scope).Read(),
-                new ConnectReader(scope).Read()
+                new ConnectReader(scope).Read(),
+                new FailedOffsetReader(scope, scope.Cluster.Offsets).Read()
             );
         }
 
@@ -230,9 +234,12 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
         var brokers = cluster.Brokers.Values.Where(broker => broker.IsReachable).Select(broker => broker.Id).ToList();
         await Task.WhenAll([
             new LagReader(scope, previous: null).ResampleProducers(sample),
+            new ReplicaCopyReader(scope).Resample(sample),
             .. brokers.Select(ResampleGroups),
             .. brokers.Select(broker => new OffsetReader(scope, broker).ReadRanges(partitions[broker], sample)),
         ]);
+        await new FailedOffsetReader(scope, sample).Read();
+
         // An incomplete sample must not replace the first one. The readers have listed what they missed.
         if (scope.Deadline.IsCancellationRequested)
             return;

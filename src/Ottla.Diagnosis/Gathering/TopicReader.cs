@@ -101,6 +101,7 @@ internal sealed class TopicReader(ReadScope scope)
         [
             Cluster.Options.Topic,
             .. largest.Select(partition => partition.Topic),
+            .. Cluster.Offsets.FailedPartitions.Select(partition => partition.Topic),
             .. Cluster.Incidents.Select(incident => incident.Cause.Resource),
         ];
         return Cluster

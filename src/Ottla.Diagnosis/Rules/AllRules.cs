@@ -20,7 +20,8 @@ internal static class AllRules
     /// but only a second shows whether it is stuck.
     /// </summary>
     public static bool NeedSecondSample(ClusterSnapshot cluster) =>
-        cluster.Groups.Values.Any(group => new GroupRules(cluster, group).NeedSecondSample)
+        cluster.Offsets.Copies.Count > 0
+        || cluster.Groups.Values.Any(group => new GroupRules(cluster, group).NeedSecondSample)
         || new TopicUsageRules(cluster).NeedSecondSample
         || new TransactionRules(cluster).NeedSecondSample;
 
@@ -82,7 +83,7 @@ internal static class AllRules
         var checksByReason = skippedChecks.GroupBy(skipped => skipped.Reason, skipped => skipped.CheckName);
         var lines = checksByReason.Select(checks => DescribeReason(checks.Key, checks));
         var hasFailed = skippedChecks.Any(skipped => skipped.IsFailure);
-        return new Finding(
+        var finding = new Finding(
             hasFailed ? Severity.Failure : Severity.Warning,
             SkippedChecksRule,
             "some checks were skipped"
@@ -91,5 +92,6 @@ internal static class AllRules
             Details = [.. lines.Order(StringComparer.Ordinal)],
             Remedy = hasFailed ? "Run the diagnosis again. If requests keep failing, read the brokers' logs." : null,
         };
+        return finding.AsAdviceUnless(skippedChecks.Any(skipped => !skipped.IsPlanned));
     }
 }

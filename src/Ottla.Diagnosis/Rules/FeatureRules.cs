@@ -3,6 +3,7 @@ using Ottla.Configuration.Settings;
 using Ottla.Diagnosis.Findings;
 using Ottla.Diagnosis.Snapshots;
 using Ottla.Mirroring.Model;
+using Ottla.Runtime.Text;
 
 namespace Ottla.Diagnosis.Rules;
 
@@ -16,6 +17,8 @@ namespace Ottla.Diagnosis.Rules;
 /// </remarks>
 internal sealed class FeatureRules(ClusterSnapshot cluster)
 {
+    private const int OtherProblemsMax = 5;
+
     public IEnumerable<Finding> Find() =>
         [
             .. cluster.Mirrors.Select(CheckMirror),
@@ -41,14 +44,34 @@ internal sealed class FeatureRules(ClusterSnapshot cluster)
         if (mirror is { State: MirrorState.Copying or MirrorState.Promoted, Problems.Count: 0 })
             return Finding.Ok("mirror", summary);
 
-        var problems = mirror.Problems.Count > 0 ? $", with {mirror.Problems.Count} problem(s)" : "";
-        return new Finding(Severity.Warning, "mirror", summary + problems)
+        var problems = ProblemsOf(mirror);
+        var count = problems.Count > 0 ? $", with {Amounts.Count(problems.Count, "problem")}" : "";
+        var finding = new Finding(Severity.Warning, "mirror", summary + count)
         {
             Subjects = subjects,
             Effect = effect,
+            Cause = problems.FirstOrDefault(),
+            Details = [.. problems.Skip(1).Take(OtherProblemsMax)],
             Remedy = "Read the mirror's status.",
             Command = cluster.Commands.Of("mirror", "--describe"),
         };
+        return problems.Count == 1 && mirror.IsCopyingBacklog()
+            ? finding with
+            {
+                Harm = Harm.Advice,
+                Summary = $"{summary} a backlog, and its group offsets wait for that",
+            }
+            : finding;
+    }
+
+    /// <summary>Why a partition waits comes first, because the other problems often follow from that.</summary>
+    private static List<string> ProblemsOf(MirrorStatus mirror)
+    {
+        var reasons = mirror
+            .Partitions.Where(partition => partition is { State: MirrorState.Waiting, Reason: not null })
+            .DistinctBy(partition => partition.Reason)
+            .Select(partition => $"{partition.Topic}-{partition.Partition}: {partition.Reason}");
+        return [.. reasons, .. mirror.Problems];
     }
 
     private static Finding CheckDeadLetterTopic(string group, DeadLetterTopic topic)

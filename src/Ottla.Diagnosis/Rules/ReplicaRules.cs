@@ -55,8 +55,11 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
         // Cause 2: reassignments whose new replicas have not caught up.
         var withAllBrokersRunning = unhealthy.Except(withOfflineReplica).ToList();
         var moving = withAllBrokersRunning.Where(IsOnlyBeingMoved).ToList();
-        if (moving.Count > 0)
-            findings.Add(ReassignmentFinding(moving));
+        var troubledMoves = FindTroubledMoves(moving);
+        if (troubledMoves.Count > 0)
+            findings.Add(TroubledMoveFinding(troubledMoves));
+        if (troubledMoves.Count < moving.Count)
+            findings.Add(HealthyMoveFinding([.. moving.Except(troubledMoves)]));
 
         // Cause 3: running brokers that are out of sync. A partition can have this cause in addition to the first.
         AddForRunningBrokers(findings, unhealthy.Except(moving));
@@ -70,15 +73,20 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
 
         if (unhealthy.Count == 0)
             findings.Add(AllInSync());
+
         // An offline broker also holds back the removal of tombstones, but it has already been reported.
-        if (offlineBrokers.Count == 0)
-            findings.AddRange(CheckRetainedTombstones());
+        if (offlineBrokers.Count > 0)
+            return;
+
+        var hasExplanation = moving.Count > 0 || cluster.EndedCopies.Count > 0;
+        var hasFault = unhealthy.Count > moving.Count || troubledMoves.Count > 0;
+        findings.AddRange(CheckRetainedTombstones().Select(kept => kept.AsAdviceUnless(hasFault || !hasExplanation)));
     }
 
     private List<TopicPartition> FindLeaderlessOrUnderReplicated()
     {
         var unhealthy = cluster.Partitions.Where(partition =>
-            !partition.State.HasLeader || partition.State.InSyncReplicas.Count < partition.State.Replicas.Count
+            !partition.State.HasLeader || BrokersOutsideIsr(partition.Name).Any()
         );
         return [.. unhealthy.Select(partition => partition.Name)];
     }
@@ -97,11 +105,22 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
     private PartitionMetadata StateOf(TopicPartition partition) =>
         cluster.Metadata.Topics[partition.Topic].Partitions[partition.Partition];
 
+    private IEnumerable<int> BrokersOutsideIsr(TopicPartition partition)
+    {
+        var state = StateOf(partition);
+        if (state.InSyncReplicas.Count == state.Replicas.Count)
+            return [];
+
+        return state
+            .Replicas.Except(state.InSyncReplicas)
+            .Where(broker => !cluster.EndedCopies.Contains(new PlacedReplica(partition, broker)));
+    }
+
     private IEnumerable<int> RunningBrokersOutOfSync(TopicPartition partition)
     {
         // Without a leader no replica can catch up, so only a failed disk is the broker's own fault.
         var state = StateOf(partition);
-        var failing = state.HasLeader ? state.Replicas.Except(state.InSyncReplicas) : state.OfflineReplicas;
+        var failing = state.HasLeader ? BrokersOutsideIsr(partition) : state.OfflineReplicas;
         return failing.Where(cluster.Brokers.ContainsKey);
     }
 
@@ -203,13 +222,20 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
     /// <summary>Reports each running broker that is out of sync in any of the partitions.</summary>
     private void AddForRunningBrokers(List<Finding> findings, IEnumerable<TopicPartition> partitions)
     {
-        var byBroker =
-            from partition in partitions
-            from broker in RunningBrokersOutOfSync(partition)
-            group partition by broker;
-        foreach (var ofBroker in byBroker.OrderBy(ofBroker => ofBroker.Key))
+        foreach (var ofBroker in GroupByBrokerOutOfSync(partitions))
             AddForRunningBroker(findings, ofBroker.Key, [.. ofBroker]);
     }
+
+    private IEnumerable<IGrouping<int, TopicPartition>> GroupByBrokerOutOfSync(
+        IEnumerable<TopicPartition> partitions
+    ) =>
+        from partition in partitions
+        from broker in RunningBrokersOutOfSync(partition)
+        orderby broker
+        group partition by broker;
+
+    private CopyTrend TrendOf(int broker, List<TopicPartition> partitions) =>
+        new CopyProgress(cluster, broker).TrendOf(partitions, LowestThrottleOf(partitions)?.BytesPerSecond);
 
     private void AddForRunningBroker(List<Finding> findings, int broker, List<TopicPartition> partitions)
     {
@@ -223,12 +249,24 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
             return;
         }
 
-        var finding = new Finding(Severity.Failure, "replicas-out-of-sync", $"broker {broker} is out of sync")
+        // A broker that catches up, as after a restart, is still a risk, because its partitions have fewer copies.
+        var harm = HarmTo(partitions);
+        var trend = TrendOf(broker, partitions);
+        var isFailure = harm == Harm.Loss || trend is not (CopyTrend.New or CopyTrend.Shrinking);
+        var progress = trend == CopyTrend.Shrinking ? ", and is catching up" : "";
+        var finding = new Finding(
+            isFailure ? Severity.Failure : Severity.Warning,
+            "replicas-out-of-sync",
+            $"broker {broker} is out of sync{progress}"
+        )
         {
-            Harm = HarmTo(partitions),
+            Harm = harm,
             Subjects = [Subject.Broker(broker), .. Subject.TopicsOf(partitions)],
             Effect = EffectOn(partitions),
-            Remedy = "Wait if the broker has just started. Otherwise check its disk, its network and its log.",
+            Remedy =
+                trend == CopyTrend.Shrinking
+                    ? "Wait until it is in sync before you stop another broker."
+                    : "Wait if the broker has just started. Otherwise check its disk, its network and its log.",
             Explains = _errorsCausedByMissingReplicas,
         };
         findings.Add(WithThrottleAsCause(finding, partitions));
@@ -266,31 +304,54 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
         };
     }
 
-    private Finding ReassignmentFinding(List<TopicPartition> partitions)
+    /// <summary>Returns the moving partitions that refuse writes, or whose new broker does not catch up.</summary>
+    private List<TopicPartition> FindTroubledMoves(List<TopicPartition> moving)
     {
-        var bytesLeft =
-            from partition in partitions
-            from broker in RunningBrokersOutOfSync(partition)
-            select Math.Max(
-                0,
-                cluster.SizeOf(partition) - cluster.Brokers[broker].ReplicaBytes.GetValueOrDefault(partition)
-            );
-        var finding = new Finding(
-            Severity.Failure,
-            "reassignment",
-            $"the reassignment of {NameList.Of(partitions)} has not finished: "
-                + $"{Size(bytesLeft.Sum())} remain to be copied"
-        )
+        var stalled = GroupByBrokerOutOfSync(moving)
+            .Where(ofBroker => TrendOf(ofBroker.Key, [.. ofBroker]) == CopyTrend.Stalled)
+            .SelectMany(ofBroker => ofBroker)
+            .ToHashSet();
+        return moving.FindAll(partition => stalled.Contains(partition) || HarmTo([partition]) == Harm.Loss);
+    }
+
+    private Finding HealthyMoveFinding(List<TopicPartition> partitions) =>
+        MoveFinding(Severity.Warning, partitions, "is in progress") with
         {
-            Subjects = [.. Subject.TopicsOf(partitions)],
+            Effect = "The current replicas serve clients as usual.",
+            Cause = LowestThrottleOf(partitions)?.Describe(),
+            Remedy = "Wait while the remainder shrinks.",
+        };
+
+    private Finding TroubledMoveFinding(List<TopicPartition> partitions)
+    {
+        var finding = MoveFinding(Severity.Failure, partitions, "has not finished") with
+        {
             Effect =
                 HarmTo(partitions) == Harm.Loss
                     ? EffectOn(partitions)
-                    : $"{partitions.Count:N0} partition(s) are under-replicated until then. "
-                        + "Their current replicas serve clients as usual.",
-            Remedy = "Wait while the remainder shrinks. Otherwise check the disks and logs of the new replicas.",
+                    : "The remainder is not shrinking. The current replicas serve clients as usual.",
+            Remedy = "Check the disks, the network and the logs of the new replicas' brokers.",
         };
         return WithThrottleAsCause(finding, partitions);
+    }
+
+    private Finding MoveFinding(Severity severity, List<TopicPartition> partitions, string state)
+    {
+        var copies = partitions
+            .SelectMany(RunningBrokersOutOfSync, (partition, broker) => new PlacedReplica(partition, broker))
+            .Select(replica => cluster.Offsets.Copies.GetValueOrDefault(replica))
+            .ToList();
+        var remainder = copies.Contains(null)
+            ? ""
+            : $": {Size(copies.Sum(copy => Math.Max(0, copy!.RemainingBytes)))} remain to be copied";
+        return new Finding(
+            severity,
+            "reassignment",
+            $"the reassignment of {NameList.Of(partitions)} {state}{remainder}"
+        )
+        {
+            Subjects = [.. Subject.TopicsOf(partitions)],
+        };
     }
 
     /// <summary>
@@ -298,22 +359,24 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
     /// </summary>
     private Finding WithThrottleAsCause(Finding finding, List<TopicPartition> partitions)
     {
-        var throttles = partitions.SelectMany(ThrottlesOf).Distinct().ToList();
-        if (throttles.MinBy(throttle => throttle.BytesPerSecond) is not { } lowest)
+        if (LowestThrottleOf(partitions) is not { } lowest)
             return finding;
 
         return finding with
         {
-            Cause =
-                $"Replication is throttled to {Size(lowest.BytesPerSecond)}/s by {lowest.Config} of "
-                + $"broker {lowest.Broker}.",
-            Remedy =
+            Cause = lowest.Describe(),
+            Remedy = Join(
+                finding.Remedy,
                 "A replica catches up only if the throttle is above the producers' rate. "
-                + "Raise it on the leaders and the followers, or remove it, "
-                + "which lets replication compete with clients.",
-            Command = Commands.Join(throttles.SelectMany(RemovalCommands)),
+                    + "If it is not, raise it on the leaders and the followers, or remove it, "
+                    + "which lets replication compete with clients."
+            ),
+            Command = Commands.Join(partitions.SelectMany(ThrottlesOf).Distinct().SelectMany(RemovalCommands)),
         };
     }
+
+    private Throttle? LowestThrottleOf(List<TopicPartition> partitions) =>
+        partitions.SelectMany(ThrottlesOf).MinBy(throttle => throttle.BytesPerSecond);
 
     /// <summary>A rate can be set for the broker, as the cluster's default, or both.</summary>
     private IEnumerable<string> RemovalCommands(Throttle throttle)
@@ -384,5 +447,9 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
         );
     }
 
-    private sealed record Throttle(int Broker, string Config, long BytesPerSecond);
+    private sealed record Throttle(int Broker, string Config, long BytesPerSecond)
+    {
+        public string Describe() =>
+            $"Replication is throttled to {Size(BytesPerSecond)}/s by {Config} of broker {Broker}.";
+    }
 }

@@ -21,6 +21,10 @@ namespace Ottla.Diagnosis.Snapshots;
 internal sealed record SkippedCheck(string CheckName, string Reason, bool IsFailure = false)
 {
     public const string GroupProgress = "the progress of groups";
+    public const string ReplicaProgress = "the progress of replicas";
+
+    /// <summary>Whether the reason is an operation that an operator has started, and no fault.</summary>
+    public bool IsPlanned { get; init; }
 
     /// <summary>Whether an exception comes from the cluster or the deadline, and not from a bug.</summary>
     public static bool IsFailedRead(Exception failure) =>
@@ -97,11 +101,21 @@ internal sealed class ClusterSnapshot(DiagnosisOptions options, ClusterMetadata 
     public IReadOnlyDictionary<TopicPartition, Reassignment> Reassignments { get; set; } =
         new Dictionary<TopicPartition, Reassignment>();
 
+    /// <summary>The replicas that have joined the ISR, or have been removed, since the metadata was read.</summary>
+    public HashSet<PlacedReplica> EndedCopies { get; } = [];
+
     /// <summary>The partitions with eligible leader replicas. Only topics that are getting replicas are read.</summary>
     public HashSet<TopicPartition> PartitionsWithElr { get; set; } = [];
 
     /// <summary>The status of each mirror, which replicates topics from another cluster.</summary>
     public IReadOnlyList<MirrorStatus> Mirrors { get; set; } = [];
+
+    /// <summary>The mirrored topics whose groups get their offsets only when more records have been copied.</summary>
+    public IReadOnlySet<string> TopicsAwaitingMirroredOffsets =>
+        field ??= Mirrors
+            .Where(mirror => mirror.IsCopyingBacklog())
+            .SelectMany(mirror => mirror.Partitions, (_, partition) => partition.Topic)
+            .ToHashSet();
 
     /// <summary>One report for each URL of Kafka Connect that the user or a broker has configured.</summary>
     public IReadOnlyList<ConnectReport> ConnectReports { get; set; } = [];
@@ -179,6 +193,17 @@ internal sealed class ClusterSnapshot(DiagnosisOptions options, ClusterMetadata 
     public static bool IsInternal(string topic) => InternalTopics.Names.Contains(topic);
 
     public ConfigValues ConfigsOf(string topic) => TopicConfigs.GetValueOrDefault(topic, ConfigValues.Empty);
+
+    /// <summary>Whether newer metadata shows that a topic of this snapshot has been deleted or recreated.</summary>
+    public bool IsDeletedIn(ClusterMetadata newer, string topic)
+    {
+        if (!newer.Topics.TryGetValue(topic, out var current))
+            return true;
+
+        return current.Error == ErrorCode.None
+            ? current.Id != metadata.Topics[topic].Id
+            : current.Error == ErrorCode.UnknownTopicOrPartition;
+    }
 
     /// <summary>How many in-sync replicas the partition needs, or null if its topic's configs are unknown.</summary>
     public int? MinIsrOf(string topic, PartitionMetadata partition) =>

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Ottla.Client.Admin;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime;
@@ -26,6 +27,14 @@ internal sealed record GroupSample(string State, IReadOnlyDictionary<TopicPartit
     public bool IsRebalancing => State is "PreparingRebalance" or "CompletingRebalance" or "Reconciling" or "Assigning";
 }
 
+/// <summary>The sizes of a replica outside the ISR and of the leader's replica, which it copies.</summary>
+/// <param name="AtMs">The monotonic time at which they were read.</param>
+internal sealed record ReplicaCopy(long Bytes, long LeaderBytes, long AtMs)
+{
+    /// <summary>It can be negative if retention or compaction has removed more from the leader.</summary>
+    public long RemainingBytes => LeaderBytes - Bytes;
+}
+
 /// <summary>
 /// The offsets of all partitions and groups at about one time. Two samples show what moves, and how fast.
 /// </summary>
@@ -35,6 +44,12 @@ internal sealed class OffsetSample
     public const int IntervalMs = 5_500;
 
     public SharedTable<TopicPartition, OffsetRange> Partitions { get; } = [];
+
+    /// <summary>The partitions for which the leader has returned an error instead of their offsets.</summary>
+    public ConcurrentQueue<TopicPartition> FailedPartitions { get; } = [];
+
+    /// <summary>The replicas outside the ISR whose broker and leader have reported their sizes.</summary>
+    public SharedTable<PlacedReplica, ReplicaCopy> Copies { get; } = [];
 
     public SharedTable<string, GroupSample> Groups { get; } = [];
 

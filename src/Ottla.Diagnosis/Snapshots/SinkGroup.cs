@@ -20,14 +20,21 @@ internal sealed partial record SinkGroup(GroupSnapshot Group, string Connector, 
             .OfType<SinkGroup>()
             .OrderBy(sink => sink.Group.Id, StringComparer.Ordinal);
 
+    /// <summary>Without a committed offset, only the fetches of the group's former members reveal the topic.</summary>
+    public IEnumerable<Position> UnreadPositions(ClusterSnapshot cluster) =>
+        PositionsAfter(cluster, cluster.Offsets.Groups[Group.Id].Committed, FetchedTopics(cluster));
+
     /// <summary>
-    /// Returns where the group would continue in each partition that has more to read. Without a committed offset, a
-    /// sink begins at the start, and only the fetches of its former members reveal the topic.
+    /// Returns where a group would continue in each partition that has more to read. Without a committed offset, a
+    /// sink begins at the start.
     /// </summary>
-    public IEnumerable<Position> UnreadPositions(ClusterSnapshot cluster)
+    public static IEnumerable<Position> PositionsAfter(
+        ClusterSnapshot cluster,
+        IReadOnlyDictionary<TopicPartition, long> committed,
+        IEnumerable<string> subscribedTopics
+    )
     {
-        var committed = cluster.Offsets.Groups[Group.Id].Committed;
-        var topics = committed.Keys.Select(partition => partition.Topic).Union(FetchedTopics(cluster));
+        var topics = committed.Keys.Select(partition => partition.Topic).Union(subscribedTopics);
         return from topic in topics.Order(StringComparer.Ordinal)
             from state in cluster.Metadata.Topic(topic)?.Partitions ?? []
             let partition = new TopicPartition(topic, state.Index)

@@ -149,6 +149,18 @@ internal sealed record MirrorStatus(
     IReadOnlyList<PartitionStatus> Partitions
 )
 {
+    /// <summary>The start of the problem that a mirror has until the records of its group offsets are copied.</summary>
+    public const string OffsetsWaitHeadline = "Group offsets wait for records or transaction markers";
+
+    /// <summary>A partition that keeps up with its source is complete more often than this.</summary>
+    private const int BacklogMsMin = 5_000;
+
+    /// <summary>Whether the group offsets wait while the mirror copies older records, as in its first copy.</summary>
+    public bool IsCopyingBacklog() =>
+        State == MirrorState.Copying
+        && Problems.Any(problem => problem.StartsWith(OffsetsWaitHeadline, StringComparison.Ordinal))
+        && Partitions.Any(partition => partition is { State: MirrorState.Copying, Lag: > 0, LagMs: > BacklogMsMin });
+
     /// <summary>
     /// Describes in one clause what is not being copied. Null unless a partition is stopped or has an unfinished
     /// promotion.

@@ -262,7 +262,8 @@ internal sealed class GroupOffsetSync(SourceCluster source, Destination destinat
         {
             var pendingPartitions = oldest.PendingPartitions(reports);
             if (pendingPartitions.Count > 0)
-                yield return $"Group offsets wait for records or transaction markers: {pendingPartitions.Count} partition(s) are behind, such as {pendingPartitions[0]}.";
+                yield return $"{MirrorStatus.OffsetsWaitHeadline}: {pendingPartitions.Count} partition(s) are behind, "
+                    + $"such as {pendingPartitions[0]}.";
         }
         // DroppedUpTo is how far a leader has deleted records to stay within --hold-bytes.
         var dropped = reports.Partitions.Where(entry =>

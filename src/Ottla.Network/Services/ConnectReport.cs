@@ -6,6 +6,7 @@ internal static class ConnectState
     public const string Failed = "FAILED";
     public const string Paused = "PAUSED";
     public const string Stopped = "STOPPED";
+    public const string Unassigned = "UNASSIGNED";
 }
 
 /// <summary>Why a connector or task has failed, with the recognizable secrets hidden.</summary>
@@ -34,6 +35,9 @@ internal sealed record ConnectorStatus(
     public const string GroupPrefix = "connect-";
 
     public bool IsSuspended() => Instance.State is ConnectState.Paused or ConnectState.Stopped;
+
+    /// <summary>Whether it should be running, but no worker has a task of it.</summary>
+    public bool IsIdle() => !IsSuspended() && Array.TrueForAll(Tasks, task => task.State == ConnectState.Unassigned);
 
     public List<ConnectInstance> FailedInstances() =>
         [.. Tasks.Prepend(Instance).Where(instance => instance.State == ConnectState.Failed)];

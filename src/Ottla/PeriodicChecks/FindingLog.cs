@@ -21,7 +21,7 @@ internal sealed partial class FindingLog(ILogger log)
         var isComplete = !findings.Any(PreventsChecks);
         var isConnectDown = findings.Any(finding => finding.Rule == "connect-unreachable");
         var (begun, ended) = _tracker.Update(findings, wasChecked: finding =>
-            isComplete && !(isConnectDown && finding.Rule == ConnectorRule)
+            isComplete && !(isConnectDown && finding.Rule is ConnectorRule or "connector-idle")
         );
         foreach (var finding in begun.Take(LinesPerRunMax))
         {

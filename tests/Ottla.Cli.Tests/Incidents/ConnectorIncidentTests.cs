@@ -74,6 +74,59 @@ public sealed class ConnectorIncidentTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_paused_connector_has_no_finding_about_its_rebalances()
+    {
+        Report("PAUSED", "PAUSED");
+        await _task.Leave();
+        _incident.Step = async () =>
+        {
+            await _producer.Produce("orders", count: 10);
+            await _task.Join();
+            await _task.Leave();
+        };
+        Assert.Empty(await FindingsAfterTenMinutes());
+    }
+
+    [Theory]
+    [InlineData("RUNNING", null, "has no tasks")]
+    [InlineData("RUNNING", "UNASSIGNED", "has 1 unassigned task out of 1")]
+    [InlineData("UNASSIGNED", "UNASSIGNED", "is not assigned to a worker")]
+    public async Task An_idle_sink_is_advice_until_its_records_have_waited(string state, string? taskState, string text)
+    {
+        Report(state, taskState);
+        await _task.Leave();
+        await _producer.Produce("orders", ageMs: 3_600_000);
+        Assert.Equal(Harm.Advice, (await _incident.Finds("connector-idle", text)).Harm);
+
+        var finding = Assert.Single(await FindingsAfterTenMinutes());
+        Assert.Equal(("connector-idle", Harm.Stall), (finding.Rule, finding.Harm));
+    }
+
+    [Theory]
+    [InlineData("connect-archive", true)]
+    [InlineData(null, false)]
+    public async Task A_connector_that_never_had_a_task_is_a_warning_only_as_a_sink(string? group, bool isWarning)
+    {
+        var instance = new ConnectInstance(Task: null, "RUNNING", "w:1", Failure: null);
+        Report(new ConnectorStatus("new", group is null ? "source" : "sink", instance, [], ["orders"], group));
+
+        var finding = Assert.Single(await FindingsAfterTenMinutes(), finding => finding.Rule == "connector-idle");
+        Assert.Equal(isWarning ? Harm.Stall : Harm.Advice, finding.Harm);
+        Assert.DoesNotContain(finding.Subjects, subject => subject.Kind == SubjectKind.Group);
+    }
+
+    [Fact]
+    public async Task An_unassigned_connector_whose_task_runs_stays_advice()
+    {
+        Report("UNASSIGNED", "RUNNING");
+        var findings = await FindingsAfterTenMinutes();
+        Assert.Equal(
+            [("group-stuck", Harm.Stall), ("connector-idle", Harm.Advice)],
+            findings.Select(finding => (finding.Rule, finding.Harm))
+        );
+    }
+
+    [Fact]
     public async Task A_running_connector_keeps_the_finding_about_its_group()
     {
         Report("RUNNING", "RUNNING");
@@ -127,13 +180,17 @@ public sealed class ConnectorIncidentTests : IAsyncLifetime
         return (await _incident.StepOnce()).FindAll(finding => finding.Rule != "not-checked");
     }
 
-    private void Report(string state, string taskState)
+    /// <param name="taskState">Null for a connector without tasks.</param>
+    private void Report(string state, string? taskState)
     {
         var instance = new ConnectInstance(Task: null, state, "w:1", Failure: null);
-        var task = new ConnectInstance(Task: 0, taskState, "w:1", new("Outer: no", "Inner: bad", Trace: null));
-        var connector = new ConnectorStatus("archive", "sink", instance, [task], ["orders"], RawClient.Group);
-        _incident.Connectors = new FixedReporter(new ConnectReport("http://w:1", [connector], Error: null));
+        var failure = new ConnectFailure("Outer: no", "Inner: bad", Trace: null);
+        ConnectInstance[] tasks = taskState is null ? [] : [new(Task: 0, taskState, "w:1", failure)];
+        Report(new ConnectorStatus("archive", "sink", instance, tasks, ["orders"], RawClient.Group));
     }
+
+    private void Report(ConnectorStatus connector) =>
+        _incident.Connectors = new FixedReporter(new ConnectReport("http://w:1", [connector], Error: null));
 
     private sealed class FixedReporter(ConnectReport report) : IConnectReporter
     {

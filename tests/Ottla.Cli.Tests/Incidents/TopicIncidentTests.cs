@@ -109,9 +109,12 @@ public sealed class TopicIncidentTests
     }
 
     [Fact, Long]
-    public async Task A_throttled_reassignment_finishes_without_its_throttle()
+    public async Task A_throttled_reassignment_is_advice_until_producers_outpace_its_throttle()
     {
-        await using var cluster = new GrowingCluster();
+        await using var cluster = new GrowingCluster(
+            ("offsets.topic.replication.factor", "2"),
+            ("transaction.state.log.replication.factor", "2")
+        );
         await cluster.GrowTo(2);
         await FillOrders(cluster);
         await cluster.Configure(ConfigResourceType.Topic, "orders", "follower.replication.throttled.replicas", "*");
@@ -126,8 +129,16 @@ public sealed class TopicIncidentTests
         await cluster.Run("reassign-partitions", "--execute --reassignment-json-file /plan", plan);
         await cluster.Configure(ConfigResourceType.Topic, "orders", "min.insync.replicas", "2");
         await cluster.WaitForMetadata();
-        Assert.DoesNotContain("below min.insync.replicas", (await cluster.Run("doctor")).Out);
-        await FollowUntilGone(cluster, "the reassignment of orders-0 has not finished");
+        var healthy = await cluster.Run("doctor", "--verbose --timeout 60000");
+        Assert.Equal(0, healthy.Status);
+        Assert.Contains("the reassignment of orders-0 is in progress", healthy.Out);
+        Assert.DoesNotMatch("below min.insync.replicas|--delete-config", healthy.Out);
+
+        using var shop = new RawClient(cluster.Client, TimeProvider.System);
+        var following = FollowUntilGone(cluster, "the reassignment of orders-0 has not finished");
+        while (await Task.WhenAny(following, Task.Delay(200)) != following)
+            await shop.Produce("orders", bytes: 50_000);
+        await following;
     }
 
     [Theory, Long]

@@ -12,7 +12,7 @@ internal sealed class ConnectorRules(ClusterSnapshot cluster)
 {
     private const int OtherFailuresMax = 3;
 
-    private readonly List<SinkGroup> _sinks = [.. SinkGroup.AllOf(cluster)];
+    private readonly ConnectorGroups _groups = new(cluster);
 
     public void AddTo(List<Finding> findings)
     {
@@ -26,16 +26,25 @@ internal sealed class ConnectorRules(ClusterSnapshot cluster)
         var suspended = connectors.FindAll(connector => connector.IsSuspended());
 
         var sinkRules = new SinkGroupRules(cluster, findings);
-        var overdue = connectors.Count == 0 ? _sinks.FindAll(sinkRules.IsOverdue) : [];
+        var overdue = connectors.Count == 0 ? _groups.Sinks.FindAll(sinkRules.IsOverdue) : [];
         var unreadable = cluster.ConnectReports.Where(report => report.Error is not null);
         findings.AddRange(unreadable.Select(report => UnreachableFinding(report, overdue)));
 
-        foreach (var group in failed.SelectMany(GroupsOf))
+        foreach (var group in failed.SelectMany(_groups.Of))
             findings.RemoveAll(finding => IsLoopOf(finding, group));
-        foreach (var group in failed.Concat(suspended).SelectMany(GroupsOf))
+        foreach (var group in suspended.SelectMany(_groups.Of))
+            findings.RemoveAll(finding => IsLoopOf(finding, group) || IsAboutProgressOf(finding, group));
+        foreach (var group in failed.Concat(suspended).SelectMany(_groups.Of))
             sinkRules.RemoveIdleFindings(group);
-        var reportedGroups = connectors.SelectMany(GroupsOf).ToHashSet();
-        foreach (var sink in _sinks.Where(sink => !reportedGroups.Contains(sink.Group.Id)))
+        var idleRules = new IdleConnectorRules(cluster, _groups, sinkRules);
+        foreach (var connector in connectors.Except(failed).Except(suspended))
+        {
+            if (idleRules.Check(connector) is { } idle)
+                findings.Add(idle with { Subjects = SubjectsOf(connector) });
+        }
+
+        var reportedGroups = connectors.SelectMany(_groups.Of).ToHashSet();
+        foreach (var sink in _groups.Sinks.Where(sink => !reportedGroups.Contains(sink.Group.Id)))
             sinkRules.Check(sink);
 
         findings.AddRange(failed.Select(FailedFinding));
@@ -47,6 +56,11 @@ internal sealed class ConnectorRules(ClusterSnapshot cluster)
     /// <summary>A failing task that is restarted again and again also makes its group rebalance.</summary>
     private static bool IsLoopOf(Finding finding, string group) =>
         finding.Rule is "group-rebalance-loop" or "group-restart-loop" && finding.Concerns(Subject.Group(group));
+
+    /// <summary>Nobody expects records from a paused or stopped connector, so nothing holds it up.</summary>
+    private static bool IsAboutProgressOf(Finding finding, string group) =>
+        finding.Rule is "group-rebalancing" or "group-slow" or "group-unassigned" or "group-idle-members"
+        && finding.Concerns(Subject.Group(group));
 
     /// <param name="overdue">The sinks whose unread records suggest that the workers are down.</param>
     private static Finding UnreachableFinding(ConnectReport report, List<SinkGroup> overdue) =>
@@ -74,23 +88,10 @@ internal sealed class ConnectorRules(ClusterSnapshot cluster)
         )!;
     }
 
-    /// <summary>
-    /// A worker's config or a config provider can also set the group, which the client IDs then reveal.
-    /// </summary>
-    private IEnumerable<string> GroupsOf(ConnectorStatus connector)
-    {
-        if (connector.Group is null)
-            return [];
-
-        return cluster.Groups.ContainsKey(connector.Group)
-            ? [connector.Group]
-            : _sinks.Where(sink => sink.Connector == connector.Name).Select(sink => sink.Group.Id);
-    }
-
     private List<Subject> SubjectsOf(ConnectorStatus connector) =>
         [
             new Subject(SubjectKind.Connector, connector.Name),
-            .. GroupsOf(connector).Select(Subject.Group),
+            .. _groups.Of(connector).Select(Subject.Group),
             .. connector.Topics.Where(cluster.Metadata.Topics.ContainsKey).Select(Subject.Topic),
         ];
 

@@ -37,8 +37,11 @@ internal sealed class SinkGroupRules(ClusterSnapshot cluster, List<Finding> find
 
     /// <summary>Whether the group has no members, and its records have waited for too long.</summary>
     public bool IsOverdue(SinkGroup sink) =>
-        sink is { Group.HasMembers: false, HasOtherClients: false }
-        && findings.Exists(finding => finding.Harm == Harm.Stall && SaysIdle(finding, sink.Group.Id));
+        sink is { Group.HasMembers: false, HasOtherClients: false } && IsStalled(sink.Group.Id);
+
+    /// <summary>Whether a warning says that the group does not advance.</summary>
+    public bool IsStalled(string group) =>
+        findings.Exists(finding => finding.Harm == Harm.Stall && SaysIdle(finding, group));
 
     public void Check(SinkGroup sink)
     {

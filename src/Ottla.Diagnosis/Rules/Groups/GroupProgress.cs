@@ -100,6 +100,10 @@ internal sealed class GroupProgress(ClusterSnapshot cluster, GroupSnapshot group
             return [];
         if (group.Members.Any(member => member.Assignment.Count > 0))
             return AllLags.FindAll(lag => lag.Owner is not null);
+
+        // A mirror moves the offsets of such a group once it has copied its backlog.
+        if (!group.HasMembers)
+            return AllLags.FindAll(lag => !cluster.TopicsAwaitingMirroredOffsets.Contains(lag.Partition.Topic));
         return AllLags;
     }
 
