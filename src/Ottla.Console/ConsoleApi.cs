@@ -30,7 +30,8 @@ internal static class ConsoleApi
         var logSizes = new LogSizeMonitor(cluster);
         var traffic = new TrafficMonitor(cluster, brokerHttp, logSizes);
         var quorum = new QuorumOutageMonitor(cluster, options);
-        var overview = new OverviewApi(cluster, traffic, quorum);
+        var addingReplicas = new AddingReplicaReader(cluster, quorum);
+        var overview = new OverviewApi(cluster, traffic, quorum, addingReplicas);
         var voters = new VotersApi(cluster);
         var broker = new BrokerApi(cluster);
 
@@ -63,7 +64,7 @@ internal static class ConsoleApi
         AddAccess(routes, api, cluster);
         new ConnectorsApi(cluster, options.Connect).AddTo(routes, api);
         AddSubjects(routes, api, subjects);
-        AddTopics(routes, api, cluster, brokerHttp, logSizes);
+        AddTopics(routes, api, cluster, brokerHttp, new TopicsApi(cluster, logSizes, addingReplicas));
         AddGroups(routes, api, groups, new QueuesApi(cluster, backlogs));
         AddTransactions(routes, api, new TransactionsApi(cluster));
         AddRecords(routes, api, new RecordsApi(cluster, limits, subjects), new ResendApi(cluster, limits));
@@ -93,10 +94,9 @@ internal static class ConsoleApi
         Api api,
         ConsoleCluster cluster,
         BrokerHttpClient brokerHttp,
-        LogSizeMonitor logSizes
+        TopicsApi topics
     )
     {
-        var topics = new TopicsApi(cluster, logSizes);
         var reassignments = new ReassignmentsApi(cluster);
         var configs = new ConfigsApi(cluster);
         routes

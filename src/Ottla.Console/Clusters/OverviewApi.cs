@@ -10,7 +10,7 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Console.Clusters;
 
 /// <param name="Leads">The number of partitions that it leads.</param>
-/// <param name="OutOfSync">The number of its replicas outside the ISR.</param>
+/// <param name="OutOfSync">The number of its replicas outside the ISR, except those being added.</param>
 /// <param name="Traffic">Null if unknown.</param>
 internal sealed record BrokerRow(
     int Id,
@@ -78,7 +78,12 @@ internal sealed record OverviewResponse(
 }
 
 /// <summary>Builds the overview page from Metadata, DescribeCluster (for fenced brokers) and DescribeQuorum.</summary>
-internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic, QuorumOutageMonitor outageMonitor)
+internal sealed class OverviewApi(
+    ConsoleCluster cluster,
+    TrafficMonitor traffic,
+    QuorumOutageMonitor outageMonitor,
+    AddingReplicaReader addingReplicas
+)
 {
     /// <summary>Every page polls the overview, so its size is bounded. `ottla doctor` lists all findings.</summary>
     private const int FindingsMax = 200;
@@ -103,7 +108,8 @@ internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic
 
         var throughput = traffic.GetLatest(metadata);
         var registeredBrokers = await registeredBrokersTask.ConfigureAwait(false);
-        var brokerRows = BuildBrokerRows(metadata, registeredBrokers, partitions.Select(entry => entry.Partition));
+        var adding = await addingReplicas.Read(metadata, cancellation).ConfigureAwait(false);
+        var brokerRows = BuildBrokerRows(metadata, registeredBrokers, CountReplicasByBroker(partitions, adding));
         var brokers = WithOutageAndTraffic(brokerRows, downNodeIds, throughput);
 
         var (quorum, quorumProblem) = await quorumTask.ConfigureAwait(false);
@@ -116,7 +122,9 @@ internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic
             .ToList();
         var userPartitions = userTopics.Sum(topic => topic.Partitions.Count);
         var offline = unhealthy.Count(entry => !entry.Partition.HasLeader);
-        var underReplicated = unhealthy.Count - offline;
+        var underReplicated = unhealthy.Count(entry =>
+            entry.Partition.HasLeader && adding.BrokersOutOfSync(entry.Topic, entry.Partition).Any()
+        );
         var diagnosis = diagnosisTask is null ? null : await diagnosisTask.ConfigureAwait(false);
         var underMinIsr = CountUnderMinIsr(unhealthy, diagnosis);
         // The diagnosis is missing only during an outage, which is then the only finding.
@@ -234,7 +242,7 @@ internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic
     private static BrokerRow[] BuildBrokerRows(
         ClusterMetadata metadata,
         IReadOnlyDictionary<int, BrokerRow> registeredBrokers,
-        IEnumerable<PartitionMetadata> partitions
+        Dictionary<int, (int Leads, int Replicas, int OutOfSync)> countsByBroker
     )
     {
         // The rows come from three sources: DescribeCluster, Metadata, and the partitions' replica lists.
@@ -245,7 +253,7 @@ internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic
         foreach (var node in metadata.Brokers.Values)
             rows[node.Id] = RowWithoutCounts(node.Id, node.Host, node.Port, node.Rack, isFenced: false);
 
-        foreach (var (id, (leads, replicas, outOfSync)) in CountReplicasByBroker(partitions))
+        foreach (var (id, (leads, replicas, outOfSync)) in countsByBroker)
         {
             // An unregistered broker appears only in the replica lists.
             var row = rows.GetValueOrDefault(id) ?? RowWithoutCounts(id, host: "", port: 0, rack: null, isFenced: true);
@@ -259,18 +267,20 @@ internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic
         new(id, host, port, rack, isFenced, Leads: 0, Replicas: 0, OutOfSync: 0);
 
     private static Dictionary<int, (int Leads, int Replicas, int OutOfSync)> CountReplicasByBroker(
-        IEnumerable<PartitionMetadata> partitions
+        List<(string Topic, PartitionMetadata Partition)> partitions,
+        AddingReplicas adding
     )
     {
         var counts = new Dictionary<int, (int Leads, int Replicas, int OutOfSync)>();
-        foreach (var partition in partitions)
+        foreach (var (topic, partition) in partitions)
         {
+            var brokersOutOfSync = adding.BrokersOutOfSync(topic, partition);
             foreach (var id in partition.Replicas)
             {
                 var (leads, replicas, outOfSync) = counts.GetValueOrDefault(id);
                 if (partition.Leader == id)
                     leads++;
-                if (!partition.InSyncReplicas.Contains(id))
+                if (brokersOutOfSync.Contains(id))
                     outOfSync++;
                 counts[id] = (leads, replicas + 1, outOfSync);
             }

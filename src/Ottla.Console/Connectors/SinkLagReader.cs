@@ -8,7 +8,8 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Console.Connectors;
 
 /// <param name="Lag">Null for a source, and if an offset is unknown or hidden from the user.</param>
-internal sealed record ConnectorRow(ConnectorStatus Status, long? Lag);
+/// <param name="HasGroup">Whether the sink's group is known to exist. Its first task creates it.</param>
+internal sealed record ConnectorRow(ConnectorStatus Status, long? Lag, bool HasGroup = false);
 
 /// <summary>
 /// Adds the lag to sink connectors, and removes the topics and groups that the user may not describe.
@@ -46,7 +47,8 @@ internal sealed class SinkLagReader(ConsoleCluster cluster)
         async Task<ConnectorRow> ReadWithGroup(string group)
         {
             var listing = new GroupListing(group, "consumer", State: "", Type: "");
-            var committed = await new GroupLookup(cluster).GetPositions(listing, cancellation).ConfigureAwait(false);
+            var lookup = new GroupLookup(cluster);
+            var committed = await lookup.GetPositions(listing, cancellation).ConfigureAwait(false);
             if (committed is null)
                 return withoutGroup;
 
@@ -54,10 +56,11 @@ internal sealed class SinkLagReader(ConsoleCluster cluster)
                 from topic in visible.Topics
                 from partition in metadata.Topics[topic].Partitions
                 select new TopicPartition(topic, partition.Index);
-            return new ConnectorRow(
-                visible,
-                await ReadLag([.. partitions], committed, cancellation).ConfigureAwait(false)
-            );
+            var lag = await ReadLag([.. partitions], committed, cancellation).ConfigureAwait(false);
+            var hasGroup =
+                committed.Count > 0
+                || await lookup.GetMemberCount(listing, cancellation).ConfigureAwait(false) is not null;
+            return new ConnectorRow(visible, lag, hasGroup);
         }
     }
 

@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using Ottla.Client;
 using Ottla.Client.Admin;
+using Ottla.Client.Clusters;
 using Ottla.Console.Clusters;
 using Ottla.Console.Http;
 using Ottla.Console.Lags;
@@ -17,6 +18,9 @@ internal sealed record GroupRow(string Id, string State, string Type, long? Lag,
 {
     /// <summary>How long its oldest record has waited; null if none waits or that is unknown.</summary>
     public long? WaitingMs { get; init; }
+
+    /// <summary>How many partitions of its topics have no committed offset, and so are left out of the lag.</summary>
+    public int UncommittedPartitions { get; init; }
 }
 
 internal sealed record MemberRow(string Id, string? Instance, string Client, string Host, string[] Partitions);
@@ -258,7 +262,10 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogReader backl
             .ListOffsets(consumedPartitions, ListOffsetsTimestamp.Latest, cancellation)
             .ConfigureAwait(false);
 
-        var listed = groups.Select(group => WithLag(group, committed[group.Id], endOffsets, topic, diagnosis));
+        var metadata = await cluster.AwaitOptionalData(cluster.GetMetadata(cancellation)).ConfigureAwait(false);
+        var listed = groups.Select(group =>
+            WithLag(group, committed[group.Id], endOffsets, topic, metadata, diagnosis)
+        );
         return [.. listed.Where(entry => topic.Length == 0 || entry.Row.Topics.Length > 0)];
     }
 
@@ -296,6 +303,7 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogReader backl
         IReadOnlyDictionary<TopicPartition, GroupPosition>? committed,
         IReadOnlyDictionary<TopicPartition, Offset> endOffsets,
         string topicFilter,
+        ClusterMetadata? metadata,
         DiagnosisResult? diagnosis
     )
     {
@@ -308,10 +316,12 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogReader backl
         // A group reads a topic if it has committed offsets or assigned partitions there.
         var status = GroupStatus.Of(group.Id, diagnosis);
         var assigned = status.AssignedTopics.Where(name => MatchesFilter(name, topicFilter));
-        var topics = offsets.Select(offset => offset.Key.Topic).Union(assigned).Order(StringComparer.Ordinal);
+        var topics = offsets.Select(offset => offset.Key.Topic).Union(assigned).Order(StringComparer.Ordinal).ToArray();
+        var partitionCount = topics.Sum(name => metadata?.Topic(name)?.Partitions.Count ?? 0);
 
-        var row = new GroupRow(group.Id, group.State, group.KnownType, lag, [.. topics])
+        var row = new GroupRow(group.Id, group.State, group.KnownType, lag, topics)
         {
+            UncommittedPartitions = lag is null ? 0 : Math.Max(0, partitionCount - offsets.Count),
             WaitingMs = status.Oldest?.WaitingMs,
         };
         return new ListedGroup(group, row, isLagKnown);

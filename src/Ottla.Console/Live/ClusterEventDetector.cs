@@ -76,7 +76,9 @@ internal sealed class ClusterEventDetector(TimeProvider time)
             yield break;
 
         foreach (var broker in before.InSyncReplicas.Except(after.InSyncReplicas))
-            yield return new Change($"The ISR shrank: broker {broker} left it in", IsBad: true);
+            yield return after.Replicas.Contains(broker)
+                ? new Change($"The ISR shrank: broker {broker} left it in", IsBad: true)
+                : new Change($"A reassignment removed broker {broker} from", IsBad: false);
         foreach (var broker in after.InSyncReplicas.Except(before.InSyncReplicas))
             yield return new Change($"The ISR grew: broker {broker} joined it in", IsBad: false);
     }

@@ -50,7 +50,9 @@ internal static class ConfigUnits
     }
 
     /// <summary>Converts a value with a unit to the config's own unit. Other values are left to the broker.</summary>
-    /// <exception cref="RefusedException">The unit is unknown, or the result is not a 64-bit integer.</exception>
+    /// <exception cref="RefusedException">
+    /// The unit is unknown, the number is ambiguous, or the result is not a 64-bit integer.
+    /// </exception>
     public static string? ToPlain(string name, string? value)
     {
         if (value is null || UnitOf(name) is not { } stored)
@@ -73,6 +75,11 @@ internal static class ConfigUnits
             );
         }
 
+        if (MayHaveThousandsPoint(digits))
+            throw new RefusedException(
+                $"{text} is ambiguous for {name}, because a point before three digits can separate thousands. "
+                    + $"Write {digits.Replace(".", "")} for a whole number, or {digits}0 for a fraction."
+            );
         if (amount > long.MaxValue / unit.Factor)
             throw new RefusedException($"{text} is too large for {name}.");
         var number = amount * unit.Factor / stored.Factor;
@@ -82,6 +89,9 @@ internal static class ConfigUnits
             throw new RefusedException($"{name} must be a whole number of {stored.Plural}, and {text} is not.");
         return ((long)number).ToString(CultureInfo.InvariantCulture);
     }
+
+    /// <summary>Many countries write 3650 as 3.650, and a retention of a thousandth would delete records.</summary>
+    private static bool MayHaveThousandsPoint(string number) => number.Split('.') is [not "0", { Length: 3 }];
 
     /// <summary>In other configs, -1 selects a default.</summary>
     private static bool IsRetention(string name) =>

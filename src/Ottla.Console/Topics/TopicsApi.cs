@@ -55,7 +55,7 @@ internal sealed record GrowTopicRequest(string Name, int Partitions);
 /// Serves the web console's requests to list, describe, create, grow, purge and delete topics. A method that changes a
 /// topic returns the message to show to the user.
 /// </summary>
-internal sealed class TopicsApi(ConsoleCluster cluster, LogSizeMonitor logSizes)
+internal sealed class TopicsApi(ConsoleCluster cluster, LogSizeMonitor logSizes, AddingReplicaReader addingReplicas)
 {
     private readonly ReassignmentsApi _reassignments = new(cluster);
 
@@ -64,14 +64,13 @@ internal sealed class TopicsApi(ConsoleCluster cluster, LogSizeMonitor logSizes)
         var metadata = await cluster.GetMetadata(cancellation).ConfigureAwait(false);
         var sizes = await logSizes.SizesByTopic(metadata, cancellation).ConfigureAwait(false);
         var growth = sizes is null ? null : logSizes.UpdateRates(sizes);
+        var adding = await addingReplicas.Read(metadata, cancellation).ConfigureAwait(false);
         var topics = metadata.Topics.Values.OrderBy(topic => topic.Name, StringComparer.Ordinal);
         var rows = topics.Select(topic =>
         {
             var partitions = topic.Partitions;
             var replicationFactor = partitions.Count == 0 ? 0 : partitions[0].Replicas.Count;
-            var underReplicated = partitions.Count(partition =>
-                partition.InSyncReplicas.Count < partition.Replicas.Count
-            );
+            var underReplicated = partitions.Count(partition => adding.BrokersOutOfSync(topic.Name, partition).Any());
             var offline = partitions.Count(partition => !partition.HasLeader);
             long? size = sizes is not null && sizes.TryGetValue(topic.Name, out var bytes) ? bytes : null;
             return new TopicRow(

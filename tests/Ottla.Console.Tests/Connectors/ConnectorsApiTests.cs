@@ -42,13 +42,13 @@ public sealed class ConnectorsApiTests : IAsyncLifetime
     public async Task A_sink_has_the_lag_of_its_own_group_and_no_config()
     {
         var console = Serve("admin");
-        await console.WaitFor("/api/connectors", "\"lag\":5");
+        await console.WaitFor("/api/connectors", "\"lag\":5,\"hasGroup\":false");
         using var admin = new AdminClient(OptionsOf("admin"), AdministeredCluster.Platform);
         await admin.Groups.AlterOffsets(
             "billing",
             new Dictionary<TopicPartition, Offset> { [new("orders", 0)] = new(1) }
         );
-        var described = await console.WaitFor(Archive, "\"lag\":4");
+        var described = await console.WaitFor(Archive, "\"lag\":4,\"hasGroup\":true");
         Assert.Contains("Driver.open", described.Text);
         Assert.DoesNotContain(MockWorker.Password, described.Text);
         Assert.DoesNotContain("private-table", described.Text);

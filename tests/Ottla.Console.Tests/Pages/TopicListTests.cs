@@ -33,7 +33,7 @@ public sealed class TopicListTests(ConsoleInBrowser console) : IClassFixture<Con
         var (page, _) = await console.Visit("/topics");
         await page.GetByRole(AriaRole.Button, new() { Name = "Create topic" }).ClickAsync();
         await page.GetByLabel("Name").FillAsync("listed");
-        await page.GetByLabel("Retention").FillAsync("1.5");
+        await page.GetByLabel("Retention").FillAsync("1.500");
         await page.GetByLabel("Unit").SelectOptionAsync("hours");
         await page.GetByLabel("Cleanup policy").SelectOptionAsync("compact,delete");
         var create = page.GetByRole(AriaRole.Button, new() { Name = "Create", Exact = true });
@@ -41,6 +41,9 @@ public sealed class TopicListTests(ConsoleInBrowser console) : IClassFixture<Con
         await create.ClickAsync();
         await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("line 2: expected name=value");
         await page.GetByLabel("Other configs").FillAsync("retention.bytes = 1 MiB");
+        await create.ClickAsync();
+        await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("1.500 hours is ambiguous");
+        await page.GetByLabel("Retention").FillAsync("1.5");
         await create.ClickAsync();
         await Expect(page.GetByRole(AriaRole.Link, new() { Name = "Messages" }))
             .ToHaveAttributeAsync("aria-current", "page");

@@ -28,7 +28,7 @@ export interface Topic { name: string; id: string; internal: boolean; partitions
 /** `bytes` is missing where it is all of a log: nobody tells of its segments. */
 export interface Segment { partition: number; first: number; next: number; bytes?: number; newest?: number; due?: number }
 export interface Config { name: string; value?: string; source: string; own: boolean; readOnly: boolean; sensitive: boolean; documentation?: string; readable?: string; example?: string }
-export interface GroupRow { id: string; state: string; type: string; lag?: number; topics: string[]; members?: number; waitingMs?: number }
+export interface GroupRow { id: string; state: string; type: string; lag?: number; topics: string[]; members?: number; waitingMs?: number; uncommittedPartitions?: number }
 export interface Member { id: string; instance?: string; client: string; host: string; partitions: string[] }
 export interface Lag { topic: string; partition: number; committed?: number; end?: number; lag?: number; member?: string }
 export interface Group { id: string; kind: 'consumer' | 'share' | 'streams'; state: string; assignor: string; coordinator?: number; members: Member[]; partitions: Lag[]; history: [number, number][]; oldest?: OldestRecord; events?: MemberEvent[]; problem?: string }

@@ -20,7 +20,7 @@ function verbsFor(state: string): Action['verb'][] {
   return [state === 'PAUSED' ? 'Resume' : 'Pause', 'Restart'];
 }
 
-function Summary({ connector: { status, lag } }: { connector: Connector }): JSX.Element {
+function Summary({ connector: { status, lag, hasGroup } }: { connector: Connector }): JSX.Element {
   return <>
     <dl class="figures">
       <Figure name="State" value={<StateBadge state={overallState(status)} />} />
@@ -33,7 +33,7 @@ function Summary({ connector: { status, lag } }: { connector: Connector }): JSX.
       <dd><TopicLinks topics={status.topics} /></dd>
       {status.group && <>
         <dt>Group</dt>
-        <dd><Link to={groupPath(status.group)}>{status.group}</Link></dd>
+        <dd>{hasGroup ? <Link to={groupPath(status.group)}>{status.group}</Link> : status.group}</dd>
       </>}
       <dt>Worker</dt>
       <dd>{status.instance.worker}</dd>

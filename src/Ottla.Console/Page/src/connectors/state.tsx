@@ -16,10 +16,13 @@ export function failedInstances({ instance, tasks }: ConnectorStatus): Instance[
   return [instance, ...tasks].filter(({ state }) => state === 'FAILED');
 }
 
-/** Connect reports a connector as running even if all its tasks have failed. */
+/** Connect reports a connector as running even if its tasks have failed, have no worker, or do not exist. */
 export function overallState(status: ConnectorStatus): string {
-  const { state } = status.instance;
-  return state === 'RUNNING' && failedInstances(status).length > 0 ? TaskFailed : state;
+  const { instance, tasks } = status;
+  if (instance.state !== 'RUNNING') return instance.state;
+  if (failedInstances(status).length > 0) return TaskFailed;
+  if (tasks.length === 0) return 'NO TASKS';
+  return tasks.some(task => task.state === 'UNASSIGNED') ? 'TASK UNASSIGNED' : instance.state;
 }
 
 export function runningTasks({ tasks }: ConnectorStatus): string {

@@ -12,7 +12,7 @@ export interface ConnectorStatus {
   group?: string;
 }
 
-export interface Connector { status: ConnectorStatus; lag?: number }
+export interface Connector { status: ConnectorStatus; lag?: number; hasGroup: boolean }
 
 /** Without `url`, no Connect cluster is configured. */
 export interface Connectors { url?: string; connectors: Connector[] }

@@ -7,9 +7,9 @@ import { timeUnits } from '../units';
 /** The topic's configs from the form. Throws for a line that cannot be used, instead of dropping it. */
 function configsOf(form: FormData) {
   const configs = new Map<string, string>();
-  const unit = Number(form.get('unit'));
-  if (unit < 0) configs.set('retention.ms', '-1');
-  else if (form.get('retention')) configs.set('retention.ms', BigInt(Math.round(Number(form.get('retention')) * unit)).toString());
+  const unit = String(form.get('unit'));
+  if (unit === 'unlimited') configs.set('retention.ms', unit);
+  else if (form.get('retention')) configs.set('retention.ms', `${form.get('retention')} ${unit}`);
   if (form.get('cleanup')) configs.set('cleanup.policy', String(form.get('cleanup')));
   for (const [at, line] of String(form.get('configs')).split('\n').map(text => text.trim()).entries()) {
     if (line === '' || line.startsWith('#')) continue;
@@ -47,8 +47,8 @@ export function CreateTopic({ onClose }: { onClose: (done?: string) => void }) {
       <Field label="Retention"><input name="retention" type="number" min="0" step="any" placeholder="default" /></Field>
       <Field label="Unit">
         <select name="unit">
-          {timeUnits.map(([name, ms]) => <option key={name} value={ms}>{name}</option>)}
-          <option value="-1">unlimited</option>
+          {timeUnits.map(([name]) => <option key={name}>{name}</option>)}
+          <option>unlimited</option>
         </select>
       </Field>
     </div>

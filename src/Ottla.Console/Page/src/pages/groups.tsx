@@ -9,6 +9,7 @@ import { count, duration, number } from '../format';
 import { Badge, Shown } from '../parts';
 import { groupPath, Link, topicPath } from '../router';
 import { Table } from '../table';
+import { GroupLag } from './group-lag';
 
 /** A group with a problem is never shown in green, whatever its state. */
 export function State({ of, group }: { of: string; group: string }) {
@@ -37,7 +38,7 @@ export function GroupsPage() {
       <Table<GroupRow> label="Groups" rows={data.filter(isListed)} keyOf={group => group.id} sortedBy="Waiting" descending selection={readOnly ? undefined : selection}
         empty={search ? `No group matches "${search}".` : 'There are no consumer groups yet. Start a consumer with a group.id to create one.'} columns={[
           { title: 'Group', by: group => group.id, cell: group => <Link to={groupPath(group.id)}>{group.id}</Link> },
-          { title: 'Lag', right: true, by: group => group.lag, cell: group => number(group.lag) },
+          { title: 'Lag', right: true, by: group => group.lag, cell: group => <GroupLag group={group} /> },
           { title: 'Waiting', right: true, wide: true, by: group => group.waitingMs, cell: group => group.waitingMs === undefined ? '–' : duration(group.waitingMs) },
           { title: 'State', by: group => group.state, cell: group => <State of={group.state} group={group.id} /> },
           { title: 'Members', right: true, wide: true, by: group => group.members, cell: group => number(group.members) },

@@ -8,6 +8,7 @@ import { Badge, Dialog, Field, Figure, Shown } from '../parts';
 import { useRights } from '../rights';
 import { go, groupPath, Link, topicPath } from '../router';
 import { Table } from '../table';
+import { GroupLag } from './group-lag';
 import { Configs } from './configs';
 import { Partitions } from './partitions';
 import { Records } from './records';
@@ -62,7 +63,7 @@ function Readers({ topic }: { topic: string }) {
   return <Shown from={groups}>{data => (
     <Table<GroupRow> label="Groups that consume this topic" rows={data} keyOf={group => group.id} sortedBy="Group" empty="No consumer group has committed offsets for this topic." columns={[
       { title: 'Group', by: group => group.id, cell: group => <Link to={groupPath(group.id)}>{group.id}</Link> },
-      { title: 'Lag', right: true, by: group => group.lag, cell: group => number(group.lag) },
+      { title: 'Lag', right: true, by: group => group.lag, cell: group => <GroupLag group={group} /> },
       { title: 'State', by: group => group.state, cell: group => <>{group.state} <FindingMark kind="group" name={group.id} /></> },
       { title: 'Members', right: true, by: group => group.members, cell: group => number(group.members) },
     ]} />
