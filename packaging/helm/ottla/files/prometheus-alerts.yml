@@ -184,8 +184,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Mirror {{ $labels.mirror }} has stopped copying {{ $value }} partitions. Run ottla mirror --describe."
+      # A mirror whose lag in records shrinks is catching up, as in its first copy. Its group offsets wait meanwhile.
       - alert: OttlaMirrorLag
-        expr: max by (job, mirror) (ottla_mirror_lag_seconds) > 300
+        expr: >-
+          max by (job, mirror) (ottla_mirror_lag_seconds) > 300
+          unless sum by (job, mirror) (max_over_time(ottla_mirror_lag_records[2m]))
+          < sum by (job, mirror) (min_over_time(ottla_mirror_lag_records[2m] offset 3m))
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -199,7 +203,10 @@ groups:
         annotations:
           summary: "Mirror {{ $labels.mirror }} has group offsets that are {{ $value | humanizeDuration }} old."
       - alert: OttlaMirrorSyncProblems
-        expr: max by (job, mirror) (ottla_mirror_sync_problems) > 0
+        expr: >-
+          max by (job, mirror) (ottla_mirror_sync_problems) > 0
+          unless sum by (job, mirror) (max_over_time(ottla_mirror_lag_records[2m]))
+          < sum by (job, mirror) (min_over_time(ottla_mirror_lag_records[2m] offset 3m))
         for: 15m
         labels: {severity: warning}
         annotations:
