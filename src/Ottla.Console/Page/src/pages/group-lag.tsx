@@ -7,7 +7,10 @@ export function GroupLag({ group }: { group: GroupRow }): JSX.Element {
   const { lag, uncommittedPartitions = 0 } = group;
   return <>
     {number(lag)}
-    {uncommittedPartitions > 0 &&
-      <small class="cell-note">excludes {count(uncommittedPartitions, 'partition')} without an offset</small>}
+    {uncommittedPartitions > 0 && (
+      <small class="cell-note" title="The group has no committed offset in them.">
+        excludes {count(uncommittedPartitions, 'partition')}
+      </small>
+    )}
   </>;
 }
