@@ -5,10 +5,16 @@ namespace Ottla.Runtime.Network;
 
 /// <summary>Connects by host name, even if a lookup takes longer than a connection attempt may.</summary>
 /// <remarks>
+/// <para>
 /// Every attempt needs a current lookup, so that a host is found at a new address at once. Attempts share the running
-/// lookup of a name, which outlives them. If it takes longer than <see cref="Patience"/>, an attempt tries the previous
-/// addresses meanwhile. A failure there is never reported: the host may have moved, and callers take a refusal as proof
-/// that a process is dead. Thread-safe.
+/// lookup of a name, which outlives them. If it takes longer than <see cref="Patience"/>, or the name server fails, an
+/// attempt tries the previous addresses. A failure there is never reported: the host may have moved, and callers take a
+/// refusal as proof that a process is dead. Thread-safe.
+/// </para>
+/// <para>
+/// Another host may have taken over a previous address. A connection to one is therefore unconfirmed, and is closed if
+/// the next conclusive lookup has other addresses.
+/// </para>
 /// </remarks>
 /// <param name="lookUp">Throws a <see cref="SocketException"/> if the name does not resolve.</param>
 /// <param name="onSlowLookup">Called when a lookup has ended after <see cref="SlowFrom"/> or more.</param>
@@ -29,13 +35,25 @@ internal sealed class NameResolver(
     /// <summary>A name is looked up only for a new connection, so no later lookup may come to end a report.</summary>
     public static readonly TimeSpan ReportedFor = TimeSpan.FromMinutes(10);
 
+    /// <summary>How soon a lookup is repeated if the name server has failed, and connections are unconfirmed.</summary>
+    public static readonly TimeSpan ConfirmationInterval = TimeSpan.FromSeconds(5);
+
+    /// <summary>Older ones are dropped, because a node keeps far fewer connections to one host open.</summary>
+    private const int UnconfirmedMax = 256;
+
+    /// <summary>
+    /// A result that has closed connections serves their reconnects. Otherwise a slow name server that rotates its
+    /// addresses would close every connection.
+    /// </summary>
+    private static readonly TimeSpan _reconnectPeriod = TimeSpan.FromSeconds(2);
+
     private readonly Lock _lock = new();
     private readonly Dictionary<string, Name> _names = new(StringComparer.OrdinalIgnoreCase);
 
     /// <summary>Connects to one of a name's addresses.</summary>
     public delegate ValueTask<IByteStream> Connector(IPAddress[] addresses, CancellationToken cancellation);
 
-    /// <summary>The names whose running lookup or last lookup is slow, the slowest first.</summary>
+    /// <summary>The names whose running lookup or a recent one is slow, the slowest first.</summary>
     public IReadOnlyList<SlowLookup> SlowLookups
     {
         get
@@ -48,6 +66,9 @@ internal sealed class NameResolver(
     /// <exception cref="SocketException">The name does not resolve.</exception>
     public async ValueTask<IByteStream> Connect(string host, Connector connect, CancellationToken cancellation)
     {
+        if (AddressesForReconnect(host) is { } fresh)
+            return await connect(fresh, cancellation).ConfigureAwait(false);
+
         var (name, lookup, previous, patience) = JoinOrStartLookup(host);
         if (previous is not null)
         {
@@ -55,11 +76,15 @@ internal sealed class NameResolver(
                 .WaitAsync(patience, time, cancellation)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellation.ThrowIfCancellationRequested();
-            var stream = lookup.IsCompleted
-                ? null
-                : await TryPrevious(name, previous, lookup, connect, cancellation).ConfigureAwait(false);
+            var stream =
+                lookup.IsCompletedSuccessfully || !HasAddresses(name, previous)
+                    ? null
+                    : await TryPrevious(name, previous, lookup, connect, cancellation).ConfigureAwait(false);
             if (stream is not null)
+            {
+                AddUnconfirmed(name, new UnconfirmedStream(stream, previous));
                 return stream;
+            }
         }
 
         var addresses = await lookup.WaitAsync(cancellation).ConfigureAwait(false);
@@ -89,6 +114,69 @@ internal sealed class NameResolver(
             cancellation.ThrowIfCancellationRequested();
             return null;
         }
+    }
+
+    private IPAddress[]? AddressesForReconnect(string host)
+    {
+        lock (_lock)
+        {
+            var name = _names.GetValueOrDefault(host);
+            var hasJustClosed = name?.ClosedAt is { } closedAt && time.GetElapsedTime(closedAt) < _reconnectPeriod;
+            return hasJustClosed ? name!.Addresses : null;
+        }
+    }
+
+    private void AddUnconfirmed(Name name, UnconfirmedStream stream)
+    {
+        lock (_lock)
+        {
+            if (name.Unconfirmed.Count == UnconfirmedMax)
+                name.Unconfirmed.RemoveAt(0);
+            name.Unconfirmed.Add(stream);
+        }
+
+        SettleUnconfirmed(name);
+    }
+
+    /// <summary>Closes the connections that the last lookup contradicts, or repeats it if it was inconclusive.</summary>
+    private void SettleUnconfirmed(Name name)
+    {
+        List<UnconfirmedStream> stale;
+        lock (_lock)
+        {
+            if (name.Lookup is not null || name.Unconfirmed.Count == 0)
+                return;
+            if (name.IsInconclusive)
+            {
+                name.Confirmation ??= time.CreateTimer(
+                    _ => Confirm(name),
+                    state: null,
+                    ConfirmationInterval,
+                    Timeout.InfiniteTimeSpan
+                );
+                return;
+            }
+
+            stale = name.Unconfirmed.FindAll(used => used.Addresses.Except(name.Addresses ?? []).Any());
+            name.Unconfirmed.Clear();
+            if (stale.Count > 0)
+                name.ClosedAt = time.GetTimestamp();
+        }
+
+        stale.ForEach(static used => used.Stream.Close());
+    }
+
+    private void Confirm(Name name)
+    {
+        lock (_lock)
+        {
+            name.Confirmation!.Dispose();
+            name.Confirmation = null;
+            if (name.Unconfirmed.Count == 0)
+                return;
+        }
+
+        JoinOrStartLookup(name.Host);
     }
 
     private bool HasAddresses(Name name, IPAddress[] addresses)
@@ -138,31 +226,38 @@ internal sealed class NameResolver(
         try
         {
             var addresses = await lookUp(name.Host).ConfigureAwait(false);
-            EndLookup(name, addresses);
+            EndLookup(name, addresses, isInconclusive: false);
             result.SetResult(addresses);
         }
         catch (Exception failure)
         {
             // A name server that does not respond says nothing about the name.
             var isInconclusive = failure is SocketException { SocketErrorCode: SocketError.TryAgain };
-            EndLookup(name, isInconclusive ? name.Addresses : null);
+            EndLookup(name, addresses: null, isInconclusive);
             result.SetException(failure);
             // All attempts may have ended, and the application must not see an unobserved exception.
             _ = result.Task.Exception;
         }
     }
 
-    private void EndLookup(Name name, IPAddress[]? addresses)
+    private void EndLookup(Name name, IPAddress[]? addresses, bool isInconclusive)
     {
-        SlowLookup? slow;
+        SlowLookup? slow = null;
         lock (_lock)
         {
-            name.Addresses = addresses;
+            if (!isInconclusive)
+                name.Addresses = addresses;
+            name.IsInconclusive = isInconclusive;
             name.Lookup = null;
-            name.LastDuration = time.GetElapsedTime(name.StartedAt);
-            slow = SlowLookupOf(name);
+            var duration = time.GetElapsedTime(name.StartedAt);
+            if (duration >= SlowFrom)
+            {
+                name.LastSlow = slow = new SlowLookup(name.Host, duration, IsPending: false);
+                name.LastSlowAt = time.GetTimestamp();
+            }
         }
 
+        SettleUnconfirmed(name);
         if (slow is not null)
             onSlowLookup(slow);
     }
@@ -174,9 +269,11 @@ internal sealed class NameResolver(
         if (name.Lookup is not null && age >= SlowFrom)
             return new SlowLookup(name.Host, age, IsPending: true);
 
-        var wasSlow = name.LastDuration >= SlowFrom && age < ReportedFor;
-        return wasSlow ? new SlowLookup(name.Host, name.LastDuration, IsPending: false) : null;
+        return time.GetElapsedTime(name.LastSlowAt) < ReportedFor ? name.LastSlow : null;
     }
+
+    /// <param name="Addresses">The stream is connected to one of them.</param>
+    private sealed record UnconfirmedStream(IByteStream Stream, IPAddress[] Addresses);
 
     private sealed class Name(string host)
     {
@@ -191,6 +288,19 @@ internal sealed class NameResolver(
         /// <summary>The timestamp at which the latest lookup began.</summary>
         public long StartedAt { get; set; }
 
-        public TimeSpan LastDuration { get; set; }
+        /// <summary>Whether the name server has failed in the last lookup.</summary>
+        public bool IsInconclusive { get; set; }
+
+        public List<UnconfirmedStream> Unconfirmed { get; } = [];
+
+        /// <summary>The timer for the next lookup on behalf of <see cref="Unconfirmed"/>, or null.</summary>
+        public ITimer? Confirmation { get; set; }
+
+        /// <summary>The timestamp at which a lookup last closed unconfirmed connections.</summary>
+        public long? ClosedAt { get; set; }
+
+        public SlowLookup? LastSlow { get; set; }
+
+        public long LastSlowAt { get; set; }
     }
 }

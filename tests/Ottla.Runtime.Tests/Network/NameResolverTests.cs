@@ -86,20 +86,57 @@ public sealed class NameResolverTests : IDisposable
     }
 
     [Theory]
-    [InlineData(SocketError.TryAgain, true)]
-    [InlineData(SocketError.HostNotFound, false)]
-    public async Task Only_a_conclusive_failure_discards_the_previous_address(SocketError error, bool isKept)
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_connection_to_the_previous_address_is_closed_if_the_host_has_moved(bool hasMoved)
+    {
+        using var server = _transport.Listen("127.0.0.1", 0, 1);
+        using var stream = await _transport.Connect("127.0.0.1", server.Port, CancellationToken.None);
+        var connecting = await ConnectWithSlowLookup();
+        (await NextAttempt(Old)).Result.SetResult(stream);
+        await connecting;
+
+        _lookups[^1].SetResult([hasMoved ? New : Old]);
+        if (!hasMoved)
+        {
+            await stream.Send(new byte[1]);
+            return;
+        }
+
+        await WaitUntilClosed(stream);
+        await Accept(New, Connect());
+        Assert.Equal(2, _lookups.Count);
+    }
+
+    [Fact]
+    public async Task The_previous_address_is_used_while_the_name_server_fails_and_is_checked_when_it_is_back()
+    {
+        using var server = _transport.Listen("127.0.0.1", 0, 1);
+        using var stream = await _transport.Connect("127.0.0.1", server.Port, CancellationToken.None);
+        await ConnectOnce();
+        var connecting = Connect();
+        _lookups[^1].SetException(new SocketException((int)SocketError.TryAgain));
+        (await NextAttempt(Old)).Result.SetResult(stream);
+        await connecting;
+
+        _time.Advance(NameResolver.ConfirmationInterval);
+        Assert.Equal(3, _lookups.Count);
+        _lookups[^1].SetResult([New]);
+        await WaitUntilClosed(stream);
+    }
+
+    [Fact]
+    public async Task An_unknown_name_loses_its_previous_address()
     {
         await ConnectOnce();
         var failing = Connect();
-        _lookups[^1].SetException(new SocketException((int)error));
+        _lookups[^1].SetException(new SocketException((int)SocketError.HostNotFound));
         await Assert.ThrowsAsync<SocketException>(() => failing);
 
         var connecting = Connect();
         _time.Advance(NameResolver.Patience);
-        if (!isKept)
-            _lookups[^1].SetResult([New]);
-        await Accept(isKept ? Old : New, connecting);
+        _lookups[^1].SetResult([New]);
+        await Accept(New, connecting);
     }
 
     [Fact]
@@ -113,6 +150,7 @@ public sealed class NameResolverTests : IDisposable
         _lookups[0].SetResult([Old]);
         await Accept(Old, connecting);
         Assert.Equal($"the lookup of the host name {Host} took 5.0 s", $"{Assert.Single(_reported)}");
+        await ConnectOnce();
         Assert.Equal(_reported, _resolver.SlowLookups);
 
         _time.Advance(NameResolver.ReportedFor);
@@ -127,6 +165,11 @@ public sealed class NameResolverTests : IDisposable
         _time.Advance(NameResolver.SlowFrom);
         Assert.Equal(NameResolver.NamesMax, _resolver.SlowLookups.Count);
     }
+
+    private static async Task WaitUntilClosed(IByteStream stream) =>
+        await Assert.ThrowsAsync<ConnectionLostException>(() =>
+            stream.Receive(new byte[1]).AsTask().WaitAsync(TestWait.Timeout)
+        );
 
     private Task<IByteStream> Connect() =>
         _resolver.Connect(Host, Record, CancellationToken.None).AsTask().WaitAsync(TestWait.Timeout);
