@@ -580,7 +580,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
     [LoggerMessage(
         EventId = 1000,
         Level = LogLevel.Information,
-        Message = "Connections are limited to {Connections}: the open file limit is {Files} (ulimit -n), and part of it is reserved for the logs"
+        Message = "Connections are limited to {Connections}: the open file limit is {Files} (ulimit -Hn), and part of it is reserved for the logs"
     )]
     private static partial void LogConnections(ILogger logger, int connections, int files);
 

@@ -382,7 +382,7 @@ public sealed class LabVerb(
                 context.Flush();
             }
 
-            var nextLine = context.InputLines.ReadText(CancellationToken.None).AsTask();
+            var nextLine = ReadCommand(context);
             if (await Task.WhenAny(nextLine, stopRequested).ConfigureAwait(false) == stopRequested)
                 return;
 
@@ -397,6 +397,19 @@ public sealed class LabVerb(
                 Print(context, await cluster.Run(line).ConfigureAwait(false));
             if (cluster.QuitRequested.IsCompleted)
                 return;
+        }
+    }
+
+    /// <summary>Returns null at the end of the input, or if it cannot be read, as under `nohup`.</summary>
+    private static async Task<string?> ReadCommand(CliContext context)
+    {
+        try
+        {
+            return await context.InputLines.ReadText(CancellationToken.None).ConfigureAwait(false);
+        }
+        catch (Exception unreadable) when (unreadable is UnauthorizedAccessException or IOException)
+        {
+            return null;
         }
     }
 

@@ -79,6 +79,15 @@ public sealed partial class PagesTests
         Assert.Null(await reader.Type(new Step(0, "ottla lab 1", output)));
     }
 
+    /// <summary>`nohup` makes the standard input write-only.</summary>
+    [Fact]
+    public async Task A_lab_keeps_running_if_its_input_cannot_be_read()
+    {
+        using var reader = new Reader();
+        Assert.Null(await reader.Type(new Step(0, "ottla lab 1 0> /dev/null", ["…", "One node is up:"])));
+        await reader.Does("sleep 1 && ottla lab status");
+    }
+
     [GeneratedRegex(@"^ottla (?!help|start|lab|storage|console|tools)[a-z-]+ (?!\.\.\.)")]
     internal static partial Regex OfTool();
 

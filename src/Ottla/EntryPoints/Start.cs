@@ -143,6 +143,8 @@ internal static class Start
         {
             // Suppress the default termination, so that the node can shut down gracefully.
             signal.Cancel = true;
+            if (signal.Signal == PosixSignal.SIGHUP)
+                StopSignals.LogHangUp(logs.CreateLogger(nameof(Start)));
             RequestStop();
         }
 

@@ -1,10 +1,11 @@
 using System.Runtime.InteropServices;
+using Microsoft.Extensions.Logging;
 
 namespace Ottla.EntryPoints;
 
 /// <summary>Handles the requests to stop the process: Ctrl-C, SIGTERM, and the closing of its terminal.</summary>
 /// <remarks>.NET installs no handler for a signal that is ignored, so a program under `nohup` keeps running.</remarks>
-internal sealed class StopSignals : IDisposable
+internal sealed partial class StopSignals : IDisposable
 {
     private readonly TaskCompletionSource _stopped = new();
     private readonly PosixSignalRegistration[] _registrations;
@@ -30,6 +31,13 @@ internal sealed class StopSignals : IDisposable
             PosixSignal.SIGINT => 130,
             _ => 143,
         };
+
+    [LoggerMessage(
+        EventId = 45,
+        Level = LogLevel.Warning,
+        Message = "The node stops because of SIGHUP, which a closed terminal sends. That signal reloads nothing."
+    )]
+    public static partial void LogHangUp(ILogger logger);
 
     public void Dispose()
     {
