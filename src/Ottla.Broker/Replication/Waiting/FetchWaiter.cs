@@ -64,6 +64,13 @@ internal sealed class FetchWaiter : IDisposable, INotifyCompletion
             turn.Resume(continuation);
     }
 
+    /// <summary>Ends the wait as if its time were up.</summary>
+    public void Expire()
+    {
+        _isExpired = true;
+        Signal();
+    }
+
     /// <summary>Forgets earlier signals. Read the partitions after this call, and then wait.</summary>
     public void Reset()
     {
@@ -159,12 +166,6 @@ internal sealed class FetchWaiter : IDisposable, INotifyCompletion
             _isExpired = true;
         }
 
-        Signal();
-    }
-
-    private void Expire()
-    {
-        _isExpired = true;
         Signal();
     }
 }

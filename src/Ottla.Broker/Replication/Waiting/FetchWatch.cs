@@ -50,7 +50,7 @@ internal sealed class FetchWatch
         }
     }
 
-    /// <summary>Permanently stops watching all entries.</summary>
+    /// <summary>Permanently stops watching all entries. No change can wake a fetch then, so its wait ends.</summary>
     public void Close(IEnumerable<FetchEntry> entries)
     {
         lock (_subscriptionLock)
@@ -60,6 +60,10 @@ internal sealed class FetchWatch
                 Unsubscribe(entry);
         }
 
+        FetchWaiter? waiter;
+        lock (_changedEntriesLock)
+            waiter = _waiter;
+        waiter?.Expire();
         DisposeReusableWaiter();
     }
 
@@ -95,7 +99,9 @@ internal sealed class FetchWatch
         lock (_changedEntriesLock)
         {
             _waiter = waiter;
-            if (_changedEntries.Count > 0)
+            if (_isClosed)
+                waiter.Expire();
+            else if (_changedEntries.Count > 0)
                 waiter.Signal();
         }
 
