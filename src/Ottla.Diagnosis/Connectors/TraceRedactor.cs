@@ -21,6 +21,13 @@ internal static partial class TraceRedactor
     private const string SecretWord =
         $"(password|passwd|pwd|passphrase|secret|token|credentials?|authorization|{KeyWord})";
 
+    private const string SecretHeader = $@"({KeyWord}|\bx-[\w-]{{1,40}}-key|clientsecret|(?<=[_-])({SecretWord}|auth))";
+    private const string Scheme = "(token|api-?key|negotiate|ntlm)[ ]{1,3}";
+    private const string Separator = @"[ ]?[=:][ \t]{0,3}";
+
+    /// <summary>A lowercase word after another one is text, as in "Failed authorization: no right".</summary>
+    private const string NotInSentence = "(?-i:(?<![a-z][ ](?=[a-z])))";
+
     public static string Redact(string trace, IReadOnlyDictionary<string, string> config)
     {
         // The longest comes first, because one secret can contain another.
@@ -31,20 +38,37 @@ internal static partial class TraceRedactor
     }
 
     /// <summary>
-    /// A plain word or number is hidden only where it stands alone. Inside a name that every reader knows, such as
-    /// org.postgresql or org.apache.kafka, the gap would reveal it.
+    /// A lowercase word is left inside a name that every reader knows, such as org.postgresql or org.apache.kafka,
+    /// because the gap would reveal it. So is a number inside a longer one.
     /// </summary>
     private static string Hide(string secret, string trace)
     {
-        var isWordOrNumber = secret.All(char.IsAsciiLetter) || secret.All(char.IsAsciiDigit);
-        if (!isWordOrNumber || secret.Length > CommonWordCharsMax)
+        var isShort = secret.Length <= CommonWordCharsMax;
+        if (isShort && secret.All(char.IsAsciiDigit))
+            return Regex.Replace(trace, $@"((?<!\d)|(?<=%\w\w|\\u\w{{4}})){secret}(?!\d)", Secrets.Hidden);
+        if (!isShort || !secret.All(char.IsAsciiLetterLower))
             return trace.Replace(secret, Secrets.Hidden, StringComparison.Ordinal);
 
-        // An escape such as %20 or \n ends with a digit or letter, but is no part of the word after it.
-        const string wordStart = @"((?<!\w[.$-]?)|(?<=%[0-9A-Fa-f]{2}|\\[nrt]))";
-        const string wordEnd = @"(?![.$-]?\w)";
-        return Regex.Replace(trace, wordStart + secret + wordEnd, Secrets.Hidden);
+        return NameToken()
+            .Replace(trace, token =>
+                IsKnownName(token.Value, secret)
+                    ? token.Value
+                    : token.Value.Replace(secret, Secrets.Hidden, StringComparison.Ordinal)
+            );
     }
+
+    /// <summary>Whether a token is a qualified name, or the word begins a longer one in it.</summary>
+    private static bool IsKnownName(string token, string word)
+    {
+        var parts = token.Split('.', StringSplitOptions.RemoveEmptyEntries);
+        return parts.Length > 2
+            || Array.Exists(parts, part =>
+                part.Length > word.Length && part.StartsWith(word, StringComparison.Ordinal)
+            );
+    }
+
+    [GeneratedRegex(@"[\w.$-]+", RegexOptions.CultureInvariant)]
+    private static partial Regex NameToken();
 
     private static IEnumerable<string> SecretsOf(KeyValuePair<string, string> entry)
     {
@@ -57,6 +81,8 @@ internal static partial class TraceRedactor
         foreach (Match match in EmbeddedSecret().Matches(value))
         {
             yield return match.Groups["secret"].Value;
+            // A config can list several headers.
+            yield return match.Groups["secret"].Value.Split('|', ',')[0];
             yield return Uri.UnescapeDataString(match.Groups["secret"].Value);
         }
     }
@@ -66,19 +92,21 @@ internal static partial class TraceRedactor
 
     /// <summary>
     /// Matches the password of a URL, that of Oracle's JDBC URL, an Authorization header with a known scheme, a setting
-    /// with quotes, any other Authorization or Cookie header, a setting without quotes, and a header such as X-Api-Key.
-    /// The repetitions that can backtrack are bounded.
+    /// with quotes, any other Authorization or Cookie header, a setting without quotes, a header such as X-Api-Key, and
+    /// a bearer token. The repetitions that can backtrack are bounded.
     /// </summary>
     [GeneratedRegex(
         $$"""
             (?<before> ://[^\s/:@]{0,200}: | :thin:\w{1,200}/ ) (?<secret> [^\s/]{1,500} ) (?=@)
-            | (?<before> authorization\W{1,5}(basic|bearer)[ ] ) (?<secret> [^\s"']+ )
-            | (?<before> authorization["']?[ ]?[=:]\W{0,3}(token|api-?key|negotiate|ntlm)[ ] ) (?<secret> [^\s"']+ )
-            | (?<before> {{SecretWord}} ["']?[ ]?[=:][ ]?" ) (?<secret> (\\.|[^"\n])+ )
-            | (?<before> {{SecretWord}} ["']?[ ]?[=:][ ]?' ) (?<secret> [^'\n]+ )
-            | (?<before> \b(authorization|cookie)[ ]?[=:][ ]? ) (?<secret> [^\s&][^\r\n&]* )
+            | (?<before> authorization\W{1,5}(basic|bearer)[ ]{1,3} ) (?<secret> [^\s"']+ )
+            | (?<before> authorization["']?[ ]?[=:]\W{0,3}{{Scheme}} ) (?!token=) (?<secret> [^\s"']+ )
+            | (?<before> {{SecretWord}} (\\")?{{Separator}}\[?\\" ) (?<secret> [^\\\n]+ )
+            | (?<before> {{SecretWord}} ["']?{{Separator}}\[?" ) (?<secret> (\\.|[^"\n])+ )
+            | (?<before> {{SecretWord}} ["']?{{Separator}}\[?' ) (?<secret> [^'\n]+ )
+            | {{NotInSentence}} (?<before> \b(authorization|cookie){{Separator}} ) (?<secret> [^\s&][^\r\n&]* )
             | (?<before> ({{SecretWord}}|\bsig|signature) (=|[ ]=[ ]) | password:[ ] ) (?<secret> [^\s&;]+ )
-            | (?<before> ({{KeyWord}} | (?<=[_-])({{SecretWord}}|auth)) :[ ]? ) (?<secret> [^\s&;]+ )
+            | (?<before> {{SecretHeader}} :[ \t]{0,3}(bearer[ ])? ) (?<secret> [^\s&;]+ )
+            | (?<before> [:="][ ]?bearer[ ] ) (?<secret> [^\s"']+ )
             """,
         RegexOptions.IgnoreCase
             | RegexOptions.CultureInvariant
