@@ -66,7 +66,8 @@ internal static class ConfigUnits
 
         var digits = string.Concat(text.TakeWhile(character => char.IsAsciiDigit(character) || character == '.'));
         var quantity = QuantityOf(stored);
-        var unit = quantity.Find(text[digits.Length..].Trim());
+        var unitName = text[digits.Length..].Trim();
+        var unit = quantity.Find(unitName);
         if (unit is null || !decimal.TryParse(digits, CultureInfo.InvariantCulture, out var amount))
         {
             var units = string.Join(", ", quantity.Shown.Select(shown => shown.Plural));
@@ -78,7 +79,7 @@ internal static class ConfigUnits
         if (MayHaveThousandsPoint(digits))
             throw new RefusedException(
                 $"{text} is ambiguous for {name}, because a point before three digits can separate thousands. "
-                    + $"Write {digits.Replace(".", "")} for a whole number, or {digits}0 for a fraction."
+                    + $"Write {digits.Replace(".", "")} {unitName} for a whole number, or {digits}0 {unitName} for a fraction."
             );
         if (amount > long.MaxValue / unit.Factor)
             throw new RefusedException($"{text} is too large for {name}.");

@@ -42,7 +42,7 @@ public sealed class TopicListTests(ConsoleInBrowser console) : IClassFixture<Con
         await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("line 2: expected name=value");
         await page.GetByLabel("Other configs").FillAsync("retention.bytes = 1 MiB");
         await create.ClickAsync();
-        await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("1.500 hours is ambiguous");
+        await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("Write 1500 hours for a whole number");
         await page.GetByLabel("Retention").FillAsync("1.5");
         await create.ClickAsync();
         await Expect(page.GetByRole(AriaRole.Link, new() { Name = "Messages" }))
