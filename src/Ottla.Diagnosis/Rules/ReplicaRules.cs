@@ -304,12 +304,16 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
         };
     }
 
-    /// <summary>Returns the moving partitions that refuse writes, or whose new broker does not catch up.</summary>
+    /// <summary>Returns the moving partitions that refuse writes, or were not seen to catch up.</summary>
     private List<TopicPartition> FindTroubledMoves(List<TopicPartition> moving)
     {
         var stalled = GroupByBrokerOutOfSync(moving)
-            .Where(ofBroker => TrendOf(ofBroker.Key, [.. ofBroker]) == CopyTrend.Stalled)
-            .SelectMany(ofBroker => ofBroker)
+            .SelectMany(ofBroker =>
+                ofBroker
+                    .GroupBy(partition => StateOf(partition).Leader)
+                    .Where(ofLeader => TrendOf(ofBroker.Key, [.. ofLeader]) is CopyTrend.Stalled or CopyTrend.Unknown)
+            )
+            .SelectMany(ofLeader => ofLeader)
             .ToHashSet();
         return moving.FindAll(partition => stalled.Contains(partition) || HarmTo([partition]) == Harm.Loss);
     }
@@ -329,7 +333,7 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
             Effect =
                 HarmTo(partitions) == Harm.Loss
                     ? EffectOn(partitions)
-                    : "The remainder is not shrinking. The current replicas serve clients as usual.",
+                    : "The remainder was not seen to shrink. The current replicas serve clients as usual.",
             Remedy = "Check the disks, the network and the logs of the new replicas' brokers.",
         };
         return WithThrottleAsCause(finding, partitions);
@@ -367,7 +371,7 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
             Cause = lowest.Describe(),
             Remedy = Join(
                 finding.Remedy,
-                "A replica catches up only if the throttle is above the producers' rate. "
+                "A replica catches up only if the throttle is above the producers' rate times the followers. "
                     + "If it is not, raise it on the leaders and the followers, or remove it, "
                     + "which lets replication compete with clients."
             ),

@@ -29,6 +29,7 @@ public sealed class PlannedWorkRulesTests
     [InlineData(0, 0, 50_000_000, true)]
     [InlineData(0, 0, 1_000, false)]
     [InlineData(0, 1, 1_000, true)]
+    [InlineData(1, 1, 300_000, true)]
     public void A_move_is_advice_while_its_remainder_shrinks_or_it_waits_for_a_sufficient_throttle(
         int copiedMegabytes,
         int producedMegabytes,
@@ -38,11 +39,8 @@ public sealed class PlannedWorkRulesTests
     {
         StartMove();
         Measure(copiedMegabytes, producedMegabytes);
-        if (throttle is not null)
-        {
-            _cluster.TopicConfigs["orders"] = Configs("leader.replication.throttled.replicas", "*");
-            _cluster.Brokers[1].Configs = Configs("leader.replication.throttled.rate", $"{throttle}");
-        }
+        if (throttle is { } rate)
+            Throttle(rate);
 
         var finding = Assert.Single(ReplicaFindings());
         Assert.Equal("reassignment", finding.Rule);
@@ -51,6 +49,35 @@ public sealed class PlannedWorkRulesTests
             (finding.Severity, finding.Harm)
         );
         Assert.Equal(isFailure && throttle is not null, finding.Command is not null);
+    }
+
+    [Fact]
+    public void A_throttle_does_not_excuse_a_move_that_has_copied_nothing()
+    {
+        StartMove();
+        Measure(copiedMegabytes: 0, earlierBytes: 0);
+        Throttle(1_000);
+        Assert.Equal(Severity.Failure, Assert.Single(ReplicaFindings()).Severity);
+    }
+
+    [Fact]
+    public void A_move_without_a_second_sample_is_a_failure()
+    {
+        StartMove();
+        _cluster.Offsets.Copies[Copy] = new ReplicaCopy(Bytes: 0, LeaderBytes: Megabyte, AtMs: 0);
+        Assert.Equal(Severity.Failure, Assert.Single(ReplicaFindings()).Severity);
+    }
+
+    [Theory]
+    [InlineData(0, true)]
+    [InlineData(1, true)]
+    [InlineData(3, false)]
+    public void Retention_on_the_leader_is_no_progress_of_the_follower(int copiedMegabytes, bool isFailure)
+    {
+        Measure(copiedMegabytes, producedMegabytes: -8);
+        _cluster.EarlierOffsets!.Partitions[Orders] = new OffsetRange(Start: 0, LastStable: 40, End: 40, AtMs: 0);
+        _cluster.Offsets.Partitions[Orders] = new OffsetRange(Start: 10, LastStable: 42, End: 42, AtMs: 6_000);
+        Assert.Equal(isFailure, Assert.Single(ReplicaFindings()).Severity == Severity.Failure);
     }
 
     [Theory]
@@ -177,12 +204,22 @@ public sealed class PlannedWorkRulesTests
             [Orders] = new([1, 2, 3], Adding: [3], Removing: [2]),
         };
 
-    private void Measure(int copiedMegabytes, int producedMegabytes = 0)
+    private void Throttle(int rate)
+    {
+        _cluster.TopicConfigs["orders"] = Configs("leader.replication.throttled.replicas", "*");
+        _cluster.Brokers[1].Configs = Configs("leader.replication.throttled.rate", $"{rate}");
+    }
+
+    private void Measure(int copiedMegabytes, int producedMegabytes = 0, long earlierBytes = Megabyte)
     {
         _cluster.EarlierOffsets = new OffsetSample();
-        _cluster.EarlierOffsets.Copies[Copy] = new ReplicaCopy(Bytes: 0, LeaderBytes: 40 * Megabyte, AtMs: 0);
+        _cluster.EarlierOffsets.Copies[Copy] = new ReplicaCopy(earlierBytes, LeaderBytes: 40 * Megabyte, AtMs: 0);
         var leaderBytes = (40 + producedMegabytes) * Megabyte;
-        _cluster.Offsets.Copies[Copy] = new ReplicaCopy(copiedMegabytes * Megabyte, leaderBytes, AtMs: 6_000);
+        _cluster.Offsets.Copies[Copy] = new ReplicaCopy(
+            earlierBytes + copiedMegabytes * Megabyte,
+            leaderBytes,
+            AtMs: 6_000
+        );
     }
 
     private void SetMirror(long lagMs, params string[] problems)
