@@ -65,15 +65,17 @@ internal sealed class QueuedCommit(
     /// <summary>Waits as the first caller, or as one that has merged its commit into this one.</summary>
     public async Task Await(Task sending, CancellationToken cancellation)
     {
-        try
+        await sending.WaitAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        // A close that has waited for the commit can cancel the token before this wait has seen the commit end.
+        if (sending.IsCompleted)
         {
-            await sending.WaitAsync(cancellation).ConfigureAwait(false);
+            await sending.ConfigureAwait(false);
+            return;
         }
-        catch (OperationCanceledException)
-        {
-            RemoveCaller();
-            throw;
-        }
+
+        RemoveCaller();
+        await Task.FromCanceled(cancellation).ConfigureAwait(false);
     }
 
     private void RemoveCaller()
