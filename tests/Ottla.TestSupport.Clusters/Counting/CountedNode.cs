@@ -15,11 +15,17 @@ internal sealed class CountedNode(int processId, int httpPort)
     /// <summary>The result is NaN for a build without this metric.</summary>
     public async Task<EndCount> AllocatedBytes()
     {
-        // A scrape allocates too, and the first one much more than the later ones.
-        await ReadAllocatedBytes();
-        var earlier = await ReadAllocatedBytes();
+        // A scrape allocates too. The first one and any background work only add to that, so the lowest cost counts.
+        const int Scrapes = 6;
         var before = await ReadAllocatedBytes();
-        var bytesPerScrape = before - earlier;
+        var bytesPerScrape = double.MaxValue;
+        for (var scrape = 0; scrape < Scrapes; scrape++)
+        {
+            var earlier = before;
+            before = await ReadAllocatedBytes();
+            bytesPerScrape = Math.Min(bytesPerScrape, before - earlier);
+        }
+
         return async () => await ReadAllocatedBytes() - before - bytesPerScrape;
     }
 
