@@ -279,7 +279,7 @@ internal sealed class NameResolver(
     {
         public string Host => host;
 
-        /// <summary>The result of the last conclusive lookup; null if there is none, or the name is unknown.</summary>
+        /// <summary>The addresses from the last conclusive lookup; null before one, or for an unknown name.</summary>
         public IPAddress[]? Addresses { get; set; }
 
         /// <summary>Null unless a lookup is running.</summary>
