@@ -241,6 +241,10 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
             return segment.IsDeleted ? StepResult.Finished : StepResult.NewAttemptAtOnce;
         }
 
+        // The log start offset may have passed the records during this attempt. Then they were deleted, and not lost.
+        if (repair.IsStale)
+            return StepResult.NewAttemptAtOnce;
+
         await context
             .DiskLoop.Call(() => repair.FillLostOffsets(decision.MissingUpTo, decision.OfflineBrokers))
             .ConfigureAwait(false);

@@ -114,6 +114,30 @@ public sealed class DamagedReplicaTests
         Assert.Equal(0, (await cluster.Metrics(2))["ottla_log_damage_lost_total"]);
     }
 
+    [Fact]
+    public async Task Records_that_are_deleted_during_their_repair_are_not_reported_as_lost()
+    {
+        await using var cluster = await Start(scrubIntervalMs: 1);
+        // A fetch returns one of these batches, so the repair is held after the first one.
+        var (topic, intactSegment) = await Fill(cluster, valueLength: 600_000);
+        using var disk = new BlockingDisk();
+        disk.Block(FileOperation.Write, "/t-0/ottla-repair-", ".tmp");
+        cluster.BeforeFileCall = (_, call) => disk.Before(call);
+        using (var file = cluster.DiskOf(3).Open(Segment, OpenFor.Writing))
+            file.Write(0, new byte[intactSegment.Length / Records * 4]);
+        await disk.WhenBlocked(1);
+
+        using (var leader = await cluster.Connect(2))
+            Assert.Equal(3, await leader.DeleteRecords(topic, upTo: 3));
+        disk.Release();
+
+        var metrics = await TestWait.Until(
+            () => cluster.Metrics(3),
+            metrics => metrics["ottla_log_damage_repaired_total"] > 0
+        );
+        Assert.Equal(0, metrics["ottla_log_damage_lost_total"]);
+    }
+
     [Fact, Long]
     public async Task An_empty_replica_that_is_elected_uncleanly_hands_over_to_a_running_one()
     {
