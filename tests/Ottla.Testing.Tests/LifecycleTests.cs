@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using Confluent.Kafka;
 using Microsoft.Extensions.Logging;
 using Ottla.Runtime.Platform;
+using Ottla.TestSupport.Processes;
 
 namespace Ottla.Testing.Tests;
 
@@ -37,29 +38,30 @@ public sealed class LifecycleTests
     }
 
     [Fact]
-    public async Task Disposing_leaves_no_file_no_socket_and_no_timer()
-    {
-        var (directory, port, server) = await UseAndDispose();
-        Assert.False(Directory.Exists(directory));
-        if (OperatingSystem.IsLinux())
-            Assert.DoesNotContain(new DirectoryInfo("/proc/self/fd").GetFileSystemInfos(), open =>
-                open.LinkTarget?.StartsWith(directory, StringComparison.Ordinal) == true
-            );
-        Assert.Equal(
-            0,
-            await port.GetStream()
-                .ReadAsync(new byte[1])
-                .AsTask()
-                .ContinueWith(read => read.Exception is null ? read.Result : 0)
-                .WaitAsync(TestWait.Timeout)
-        );
-        // a timer, a socket or a thread of the node would keep it alive
-        await TestWait.Until(() =>
+    public Task Disposing_leaves_no_file_no_socket_and_no_timer() =>
+        OwnProcess.Run(async () =>
         {
-            GC.Collect();
-            return !server.IsAlive;
+            var (directory, port, server) = await UseAndDispose();
+            Assert.False(Directory.Exists(directory));
+            if (OperatingSystem.IsLinux())
+                Assert.DoesNotContain(new DirectoryInfo("/proc/self/fd").GetFileSystemInfos(), open =>
+                    open.LinkTarget?.StartsWith(directory, StringComparison.Ordinal) == true
+                );
+            Assert.Equal(
+                0,
+                await port.GetStream()
+                    .ReadAsync(new byte[1])
+                    .AsTask()
+                    .ContinueWith(read => read.Exception is null ? read.Result : 0)
+                    .WaitAsync(TestWait.Timeout)
+            );
+            // a timer, a socket or a thread of the node would keep it alive
+            await TestWait.Until(() =>
+            {
+                GC.Collect();
+                return !server.IsAlive;
+            });
         });
-    }
 
     [Theory]
     [InlineData(1)]

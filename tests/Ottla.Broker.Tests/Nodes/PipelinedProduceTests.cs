@@ -4,6 +4,7 @@ using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Files;
 using Ottla.TestSupport.Nodes;
+using Ottla.TestSupport.Processes;
 
 namespace Ottla.Broker.Tests.Nodes;
 
@@ -64,7 +65,11 @@ public sealed class PipelinedProduceTests
     [InlineData("behind a commit")]
     [InlineData("with unknown tags")]
     [InlineData("without a producer ID")]
-    public async Task A_waiting_request_does_not_keep_its_frame_alive(string kind)
+    [InlineData("queued behind another write")]
+    public Task A_waiting_request_does_not_keep_its_frame_alive(string kind) =>
+        OwnProcess.Run(() => AssertFrameIsCollectedWhileWaiting(kind));
+
+    private static async Task AssertFrameIsCollectedWhileWaiting(string kind)
     {
         await using var cluster = await TestCluster.Start(
             ["broker,controller", "broker"],
@@ -73,19 +78,17 @@ public sealed class PipelinedProduceTests
             ("socket.request.max.bytes", "60000"),
             ("queued.max.request.bytes", "60000")
         );
-        using var disk = new BlockingDisk();
+        using var leaderDisk = new BlockingDisk();
+        using var followerDisk = new BlockingDisk();
         using var client = await cluster.Connect(1);
+        using var otherClient = await cluster.Connect(1);
         var topic = await client.CreateTopicOn("t", [1, 2]);
         await TestWait.Until(
             () => client.Produce(topic, Batch.From(7, 0, "first")),
             r => r.ErrorCode == ErrorCode.None
         );
-        disk.Block(FileOperation.Write, "/t-0/", ".log");
-        cluster.BeforeFileCall = (node, call) =>
-        {
-            if (node == 2)
-                disk.Before(call);
-        };
+        followerDisk.Block(FileOperation.Write, "/t-0/", ".log");
+        cluster.BeforeFileCall = (node, call) => (node == 1 ? leaderDisk : followerDisk).Before(call);
         WeakReference? frame = null;
         cluster.BeforeReceive = buffer =>
         {
@@ -106,20 +109,35 @@ public sealed class PipelinedProduceTests
             large.TopicData[0].UnknownTags = [new(99, new byte[1])];
         var small = TopicClient.ProduceTo(topic, Batch.From(7, 1, "small"));
         small.TimeoutMs = int.MaxValue;
-        var first = await client.Send(ApiKey.Produce, small, 13);
+        var isQueued = kind == "queued behind another write";
+        if (isQueued)
+            leaderDisk.Block(FileOperation.Write, "/t-0/", ".log");
+        var smallClient = isQueued ? otherClient : client;
+        var first = await smallClient.Send(ApiKey.Produce, small, 13);
+        await leaderDisk.WhenBlocked(isQueued ? 1 : 0);
         var second = await client.Send(ApiKey.Produce, large, 13);
         await TestWait.Until(() => frame is not null);
+        if (isQueued)
+        {
+            // After a stalled write, the partition counts as slow, so the batch is queued even if it comes late.
+            await Task.Delay(DiskActivity.Stall);
+            leaderDisk.Release();
+        }
+
         await TestWait.Until(() =>
         {
             GC.Collect();
             return !frame!.IsAlive;
         });
 
-        disk.Release();
-        foreach (var id in (int[])[first, second])
-            Assert.Equal(
-                ErrorCode.None,
-                (await client.Receive<ProduceResponse>(id, 13)).Responses[0].PartitionResponses[0].ErrorCode
-            );
+        followerDisk.Release();
+        ProduceResponse[] responses =
+        [
+            await smallClient.Receive<ProduceResponse>(first, 13),
+            await client.Receive<ProduceResponse>(second, 13),
+        ];
+        Assert.All(responses, response =>
+            Assert.Equal(ErrorCode.None, response.Responses[0].PartitionResponses[0].ErrorCode)
+        );
     }
 }

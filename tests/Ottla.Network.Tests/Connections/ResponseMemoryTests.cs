@@ -3,11 +3,12 @@ using Ottla.Network.Links;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Wire;
 using Ottla.TestSupport.Clients;
+using Ottla.TestSupport.Processes;
 
 namespace Ottla.Network.Tests.Connections;
 
 /// <summary>Tests the ownership and pooling of response buffers.</summary>
-/// <remarks>Runs alone, because it counts the allocations of the process.</remarks>
+/// <remarks>Runs alone, because the buffers come from the pool of the process.</remarks>
 [CollectionDefinition(DisableParallelization = true)]
 [Collection(typeof(ResponseMemoryTests))]
 public sealed class ResponseMemoryTests
@@ -15,17 +16,18 @@ public sealed class ResponseMemoryTests
     private const int RecordsBytes = 1 << 20;
 
     [Fact]
-    public async Task A_pooled_response_of_1_MiB_allocates_no_buffer()
-    {
-        using var connection = await Open(pools: true);
-        for (var warm = 0; warm < 4; warm++)
-            await Fetch(connection);
-        var before = GC.GetTotalAllocatedBytes(precise: true);
-        for (var i = 0; i < 8; i++)
-            await Fetch(connection);
-        // The test runner may allocate concurrently. Eight unpooled responses would allocate 8 MiB.
-        Assert.InRange(GC.GetTotalAllocatedBytes(precise: true) - before, 0, RecordsBytes * 2);
-    }
+    public Task A_pooled_response_of_1_MiB_allocates_no_buffer() =>
+        OwnProcess.Run(async () =>
+        {
+            using var connection = await Open(pools: true);
+            for (var warm = 0; warm < 4; warm++)
+                await Fetch(connection);
+            var before = GC.GetTotalAllocatedBytes(precise: true);
+            for (var i = 0; i < 8; i++)
+                await Fetch(connection);
+            // The test runner may allocate concurrently. Eight unpooled responses would allocate 8 MiB.
+            Assert.InRange(GC.GetTotalAllocatedBytes(precise: true) - before, 0, RecordsBytes * 2);
+        });
 
     [Fact]
     public async Task An_unpooled_response_stays_valid_after_later_responses()

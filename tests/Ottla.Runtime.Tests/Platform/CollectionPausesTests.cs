@@ -1,4 +1,5 @@
 using Ottla.Runtime.Platform;
+using Ottla.TestSupport.Processes;
 
 namespace Ottla.Runtime.Tests.Platform;
 
@@ -8,26 +9,28 @@ public sealed class CollectionPausesTests
     private readonly List<CollectionPause> _reported = [];
 
     [Fact]
-    public void Real_collections_are_seen_without_a_timer()
-    {
-        using var pauses = new CollectionPauses(_time, _ => { });
+    public Task Real_collections_are_seen_without_a_timer() =>
+        OwnProcess.Run(() =>
+        {
+            using var pauses = new CollectionPauses(_time, _ => { });
 
-        GC.Collect();
-        GC.WaitForPendingFinalizers();
+            GC.Collect();
+            GC.WaitForPendingFinalizers();
 
-        Assert.True(pauses.RecentLongest > TimeSpan.Zero);
-    }
+            Assert.True(pauses.RecentLongest > TimeSpan.Zero);
+        });
 
     [Fact]
-    public void Refresh_sees_a_collection_that_no_finalizer_has_reported()
-    {
-        GC.Collect();
-        using var pauses = new CollectionPauses(_time, _ => { });
+    public Task Refresh_sees_a_collection_that_no_finalizer_has_reported() =>
+        OwnProcess.Run(() =>
+        {
+            GC.Collect();
+            using var pauses = new CollectionPauses(_time, _ => { });
 
-        pauses.Refresh();
+            pauses.Refresh();
 
-        Assert.True(pauses.RecentLongest > TimeSpan.Zero);
-    }
+            Assert.True(pauses.RecentLongest > TimeSpan.Zero);
+        });
 
     [Fact]
     public void Only_a_long_pause_is_reported()
