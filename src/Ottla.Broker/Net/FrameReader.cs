@@ -183,7 +183,7 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
     /// </summary>
     public void Release()
     {
-        // Debug builds overwrite the frame, so that tests notice any use after its release.
+        // Checked builds overwrite the frame, so that tests notice any use after its release.
         if (_smallFrameBytes > 0)
             FrameMemory.Poison(_smallBuffer.AsSpan(_unreadStart - _smallFrameBytes, _smallFrameBytes));
         _smallFrameBytes = 0;

@@ -78,7 +78,7 @@ internal sealed class RequestBuffers : IDisposable
             return;
         }
 
-        // Debug builds overwrite the buffer, so that tests notice any use after its return.
+        // Checked builds overwrite the buffer, so that tests notice any use after its return.
         FrameMemory.Poison(buffer.Bytes);
         if (buffer.Home.TryKeep(buffer.Bytes))
             ScheduleTrimUnlessPending();

@@ -7,7 +7,7 @@ namespace Ottla.Protocol.Primitives;
 /// never the result.
 /// </summary>
 /// <remarks>
-/// The runtime option `Ottla.CheckCaches` enables it for tests, the simulator and Debug builds. Every use must be
+/// The runtime option `Ottla.CheckCaches` enables it for tests, the simulator and checked builds. Every use must be
 /// guarded by <see cref="IsEnabled"/>, so that the compilers remove it from the released program.
 /// </remarks>
 internal static class CacheCheck
