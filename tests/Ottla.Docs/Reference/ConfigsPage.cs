@@ -14,69 +14,98 @@ internal static class ConfigsPage
             """
             # Configuration reference
 
-            Apache Kafka's configs have the same meaning in Ottla. Some are accepted but have *no effect*. The tables give the reason, and the node
-            logs it when such a config is set. A few others *stop the start* if they are set.
-            *Dynamic update* shows whether `ottla configs --alter` can change the config without a restart, per broker or cluster-wide.
-            As in Kafka, a `short` is a signed whole number of 16 bits, an `int` has 32 bits, and a `long` has 64.
-
+            Apache Kafka's configs have the same meaning in Ottla, except for those that [have no effect](#configs-without-effect) or [stop the start](#configs-that-stop-the-start).
+            `ottla configs --alter` can change a broker's config without a restart if it is marked *per broker* or *cluster-wide*. It can change all configs of topics, groups and client metrics.
+            As in Kafka, a `short` is a signed whole number of 16 bits, an `int` has 32 bits, and a `long` has 64. A list is comma-separated, and has no empty items.
 
             """
         );
-        Add(
-            page,
-            "Broker and controller configs (server.properties)",
-            BrokerConfigs.Catalog,
-            static config =>
-                config.Update switch
-                {
-                    UpdateMode.ReadOnly => "no",
-                    UpdateMode.PerBroker => "per broker",
-                    _ => "cluster-wide",
-                },
-            Obeyed.ByBroker
-        );
-        Add(page, "Topic configs", TopicConfigs.Catalog, static _ => "yes", Obeyed.ByTopic);
-        Add(page, "Group configs", GroupConfigs.Catalog, static _ => "yes", Obeyed.ByGroup);
-        Add(page, "Client metrics configs", ClientMetricsConfigs.Catalog, static _ => "yes", static _ => true);
+        var broker = Documented(BrokerConfigs.Catalog).ToLookup(config => Obeyed.ByBroker(config.Name));
+        var topic = Documented(TopicConfigs.Catalog).ToLookup(config => Obeyed.ByTopic(config.Name));
+        var group = Documented(GroupConfigs.Catalog).ToLookup(config => Obeyed.ByGroup(config.Name));
+        AddTable(page, "Broker and controller configs (server.properties)", broker[true], showsUpdateMode: true);
+        AddTable(page, "Topic configs", topic[true]);
+        AddTable(page, "Group configs", group[true]);
+        AddTable(page, "Client metrics configs", Documented(ClientMetricsConfigs.Catalog));
         page.Append(
             "## Ottla-specific configs (server.properties)\n\n| Config | Default | Description |\n|---|---|---|\n"
         );
         foreach (var own in OwnConfig.All)
             page.Append($"| `{own.Name}` | {own.Default ?? "none"} | {Cell(own.Documentation)} |\n");
+        AddIgnored(page, [.. broker[false].Concat(topic[false]).Concat(group[false]).Select(config => config.Name)]);
         return page.ToString();
     }
 
-    private static void Add(
+    private static IEnumerable<ConfigDefinition> Documented(ConfigCatalog catalog) =>
+        catalog
+            .All.ToArray()
+            .Where(config => !config.IsInternal || config.Name.Split('.')[0] is "ottla" or "confluent");
+
+    private static void AddTable(
         StringBuilder page,
         string title,
-        ConfigCatalog catalog,
-        Func<ConfigDefinition, string> whileRunning,
-        Func<string, bool> isObeyed
+        IEnumerable<ConfigDefinition> configs,
+        bool showsUpdateMode = false
     )
     {
-        page.Append(
-            $"## {title}\n\n| Config | Default | Valid values | Dynamic update | Description |\n|---|---|---|---|---|\n"
-        );
-        foreach (var config in catalog.All)
+        page.Append($"## {title}\n\n| Config | Default | Valid values | Description |\n|---|---|---|---|\n");
+        foreach (var config in configs)
         {
-            if (config.IsInternal && config.Name.Split('.')[0] is not ("ottla" or "confluent"))
-                continue;
-            var usual = config.IsRequired
-                ? "required"
-                : config.DefaultText switch
-                {
-                    null => "none",
-                    "" => "empty",
-                    var text => $"`{text}`",
-                };
-            var meaning = Documentation.Of(config.Name) + (isObeyed(config.Name) ? "" : WhyIgnored(config.Name));
+            var description = Documentation.Of(config.Name) + (showsUpdateMode ? Describe(config.Update) : "");
             page.Append(
-                $"| `{config.Name}` | {Cell(usual)} | {Cell(ValidValues(config))} | {whileRunning(config)} | {Cell(meaning)} |\n"
+                $"| `{config.Name}` | {Cell(Default(config))} | {Cell(ValidValues(config))} | {Cell(description)} |\n"
             );
         }
 
         page.Append('\n');
     }
+
+    private static void AddIgnored(StringBuilder page, string[] names)
+    {
+        var refused = names.Where(name => JavaClasses.WhyRefused(name, "com.example.AnyClass") is not null).ToList();
+        page.Append(
+            """
+
+            ## Configs without effect
+
+            These configs are validated as in Kafka. A node logs the reason when one is set.
+
+            | Configs | Reason |
+            |---|---|
+
+            """
+        );
+        foreach (var sameReason in names.Except(refused).GroupBy(WithoutEffect.Reason))
+            page.Append($"| {List(sameReason)} | {Cell(sameReason.Key!)} |\n");
+        page.Append(
+            $"""
+
+            ## Configs that stop the start
+
+            Ottla cannot load Java classes, and ignoring these would be unsafe: {List(refused)}.
+
+            """
+        );
+    }
+
+    private static string List(IEnumerable<string> names) => string.Join(", ", names.Select(name => $"`{name}`"));
+
+    private static string Default(ConfigDefinition config) =>
+        config switch
+        {
+            { IsRequired: true } => "required",
+            { DefaultText: null } => "none",
+            { DefaultText: "" } => "empty",
+            _ => $"`{config.DefaultText}`",
+        };
+
+    private static string Describe(UpdateMode mode) =>
+        mode switch
+        {
+            UpdateMode.ReadOnly => "",
+            UpdateMode.PerBroker => " *Per broker.*",
+            _ => " *Cluster-wide.*",
+        };
 
     /// <summary>Names an integer's type instead of that type's bounds, which only error messages need.</summary>
     private static string ValidValues(ConfigDefinition config)
@@ -87,6 +116,7 @@ internal static class ConfigsPage
             ConfigType.Short => WithoutTypeBounds(description, "short", short.MinValue, short.MaxValue),
             ConfigType.Int => WithoutTypeBounds(description, "int", int.MinValue, int.MaxValue),
             ConfigType.Long => WithoutTypeBounds(description, "long", long.MinValue, long.MaxValue),
+            ConfigType.List => description.Replace(" without empty items", "").Replace("comma-separated ", ""),
             _ => description,
         };
     }
@@ -107,11 +137,6 @@ internal static class ConfigsPage
         };
         return $"`{type}`{bounds}{alternative}";
     }
-
-    private static string WhyIgnored(string name) =>
-        JavaClasses.WhyRefused(name, "com.example.AnyClass") is null
-            ? $" *No effect*: {WithoutEffect.Reason(name)}."
-            : " *Stops the start*: Ottla cannot load Java classes, and ignoring this one would be unsafe.";
 
     private static string Cell(string text) =>
         text.Replace("|", "\\|", StringComparison.Ordinal).Replace("<", "&lt;", StringComparison.Ordinal).Trim();
