@@ -28,7 +28,7 @@ public sealed partial class PlainCommandsTests
         "packaging/image/build ottla:arm64 arm64",
         "kafka-server-start.sh server.properties",
         "kafka-storage.sh format -t ID -c server.properties",
-        "buildah push ottla:latest docker://registry.example.com/ottla:0.4.0",
+        "buildah push ottla:latest docker://registry.example.com/ottla:0.5.0",
         "kubectl apply -f packaging/kubernetes/ottla.yaml",
         "kubectl create secret generic ottla-security"
             + " --from-file=keystore.pem,secure/ca.pem,secure/crl.pem,secure/node-1/security.properties",
