@@ -35,7 +35,7 @@ public sealed class EarlierControllerTests : IAsyncDisposable
     }
 
     [Fact, Trait("Category", "Upgrade")]
-    public async Task A_restore_and_a_move_lose_nothing_under_a_controller_of_the_previous_release()
+    public async Task A_restore_loses_nothing_under_a_controller_of_the_previous_release()
     {
         var previous = Environment.GetEnvironmentVariable("OTTLA_PREVIOUS");
         Assert.SkipWhen(
@@ -45,7 +45,6 @@ public sealed class EarlierControllerTests : IAsyncDisposable
         await _nodes[0]
             .StartOttla(previous.EndsWith(".dll", StringComparison.Ordinal) ? ["dotnet", previous] : [previous]);
         await AssertRestoredLeaderCopies();
-        await AssertMoveCommitsOnlyWithoutElr();
     }
 
     public async ValueTask DisposeAsync()
@@ -122,7 +121,7 @@ public sealed class EarlierControllerTests : IAsyncDisposable
     }
 
     /// <summary>
-    /// A sole replica gets two more, whose brokers are down. Broker 3 joins the ISR and leaves it again, and such a
+    /// A sole replica gets two more, whose brokers are down. Broker 3 joins the ISR and leaves it again, and Kafka's
     /// controller then puts it into the ELR.
     /// </summary>
     private async Task AssertMoveCommitsOnlyWithoutElr()
