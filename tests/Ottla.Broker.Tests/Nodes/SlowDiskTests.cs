@@ -115,11 +115,11 @@ public sealed class SlowDiskTests : IDisposable
         var (slow, fast) = (await other.CreateTopic("slow"), await other.CreateTopic("fast"));
         var value = new string('x', 500_000);
         _disk.Block(FileOperation.Write, "/slow-0/", ".log");
-        List<Task<Exception?>> waiting = [];
+        List<(WireClient Client, Task<int> Sending)> waiting = [];
         while (waiting.Count < 100)
         {
             var client = await Connect(node);
-            waiting.Add(Record.ExceptionAsync(() => client.Produce(slow, Batch.Of(value))).AsTask());
+            waiting.Add((client, client.Send(ApiKey.Produce, TopicClient.ProduceTo(slow, Batch.Of(value)), 13)));
             await TestWait.Until(node.Metrics, metrics =>
                 metrics["ottla_log_directory_slow{logDirectory=\"/data\"}"] == 1
             );
@@ -127,7 +127,17 @@ public sealed class SlowDiskTests : IDisposable
 
         Assert.Equal(ErrorCode.None, (await other.Produce(fast, Batch.Of(value))).ErrorCode);
         _disk.Release();
-        var acknowledged = (await Task.WhenAll(waiting)).Count(failure => failure is null);
+        // The clients' timeouts begin only now, so that they do not depend on how long the loop above has taken.
+        var acknowledged = 0;
+        foreach (var (client, sending) in waiting)
+        {
+            var failure = await Record.ExceptionAsync(async () =>
+                await client.Receive<ProduceResponse>(await sending, 13)
+            );
+            Assert.True(failure is null or IOException, $"{failure}");
+            acknowledged += failure is null ? 1 : 0;
+        }
+
         Assert.InRange(acknowledged, 1, 99);
         Assert.Equal(acknowledged, (await other.Fetch(slow, 0)).HighWatermark);
     }
