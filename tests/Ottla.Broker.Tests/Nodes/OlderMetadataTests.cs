@@ -156,7 +156,7 @@ public sealed class OlderMetadataTests
         };
     }
 
-    private static async Task<long> NewProducerId(WireClient client)
+    internal static async Task<long> NewProducerId(WireClient client)
     {
         var response = await TestWait.Until(
             () => client.Call<InitProducerIdResponse>(new InitProducerIdRequest { TransactionalId = null }, 4),

@@ -1,5 +1,9 @@
+using Ottla.Broker.Tests.Nodes;
+using Ottla.Log.State;
+using Ottla.Metadata.Service;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Files;
 using Ottla.TestSupport.Nodes;
 
 namespace Ottla.Broker.Tests.Releases;
@@ -10,13 +14,24 @@ namespace Ottla.Broker.Tests.Releases;
 /// </summary>
 public sealed class StoredDataTests
 {
-    /// <summary>The port of the source in the stored mirror.</summary>
-    private const int StoredSourcePort = 24215;
-
     private const string FirstRelease = "d7979cd";
 
-    public static MatrixTheoryData<string, string> Directories =>
-        new([FirstRelease, "0f71c76", "4c20c161", "0e40d011"], ["stopped", "killed"]);
+    /// <summary>Oldest first. An archive has all the folders and kinds of files that the earlier ones have.</summary>
+    private static readonly string[] Commits =
+    [
+        FirstRelease,
+        "0f71c76",
+        "4c20c161",
+        "0e40d011",
+        "191e6b3e",
+        "a2108977",
+        "e1e4a0b4",
+        "eb9ea85a",
+    ];
+
+    public static MatrixTheoryData<string, string> Directories => new(Commits, ["stopped", "killed"]);
+
+    public static TheoryData<string> Since(string first) => [.. Commits.SkipWhile(commit => commit != first)];
 
     [Theory]
     [MemberData(nameof(Directories))]
@@ -32,22 +47,32 @@ public sealed class StoredDataTests
         Assert.Equal(20, await Append(node));
     }
 
-    [Fact]
-    public async Task A_backup_is_restored()
+    [Theory]
+    [MemberData(nameof(Since), "0e40d011")]
+    public async Task A_backup_is_restored(string commit)
     {
-        var release = new StoredRelease("0e40d011");
+        var release = new StoredRelease(commit);
         await using var node = await release.Start("empty");
         await release.Run(node, "restore --from /backup");
         await AssertContents(release, node);
     }
 
+    /// <summary>A promotion takes some seconds, so only the latest release is among the quick tests.</summary>
     [Fact]
-    public async Task A_mirror_continues_and_is_promoted()
+    public Task The_mirror_of_the_latest_release_continues_and_is_promoted() =>
+        A_mirror_continues_and_is_promoted("eb9ea85a", storedSourcePort: 26731);
+
+    [Theory, Long]
+    [InlineData("0e40d011", 24215)]
+    [InlineData("191e6b3e", 31299)]
+    [InlineData("a2108977", 10358)]
+    [InlineData("e1e4a0b4", 14827)]
+    public async Task A_mirror_continues_and_is_promoted(string commit, int storedSourcePort)
     {
-        var release = new StoredRelease("0e40d011");
+        var release = new StoredRelease(commit);
         await using var source = await release.Start("stopped");
         await using var standby = await release.Start("standby", [("node.id", "2")], port =>
-            port == StoredSourcePort ? source.Port : port
+            port == storedSourcePort ? source.Port : port
         );
         await AssertContents(release, standby);
         Assert.Equal(20, await Append(source));
@@ -56,8 +81,7 @@ public sealed class StoredDataTests
     }
 
     [Theory]
-    [InlineData("4c20c161")]
-    [InlineData("0e40d011")]
+    [MemberData(nameof(Since), "4c20c161")]
     public async Task Schemas_users_ACLs_share_state_and_remote_segments_are_intact(string commit)
     {
         var release = new StoredRelease(commit);
@@ -122,6 +146,50 @@ public sealed class StoredDataTests
             ErrorCode.None,
             (await client.Produce(topic, Batch.From(1000, 0, "retry"), version: 9)).ErrorCode
         );
+    }
+
+    /// <summary>A node ignores notes that it cannot read, so a healthy start does not show that it can.</summary>
+    [Theory]
+    [MemberData(nameof(Since), "191e6b3e")]
+    public async Task The_notes_on_segments_still_reveal_a_lost_one(string commit)
+    {
+        var release = new StoredRelease(commit);
+        var list = release.Files.ReadAll($"/killed/plain-0/{SegmentListFile.Name}", SegmentListFile.BytesMax);
+        var listed = Assert.Single(SegmentListFile.Parse(list)!.Segments);
+        Assert.Equal((0, 19, 1_022_016), (listed.BaseOffset, listed.End.NextOffset, listed.End.Bytes));
+        Assert.Single(release.Files.List("/killed/plain-0"), file =>
+            SegmentListStore.ParseStartFileName(file.Name) == 0
+        );
+
+        foreach (var suffix in (string[])["log", "index", "timeindex"])
+            release.Files.DeleteFile($"/killed/plain-0/00000000000000000000.{suffix}");
+        await using var node = await release.Start("killed");
+        Assert.Contains("offsets 0 to 18 are missing", node.Logged());
+    }
+
+    [Theory]
+    [MemberData(nameof(Since), "a2108977")]
+    public async Task The_flushed_end_still_reveals_a_shortened_metadata_log(string commit)
+    {
+        var release = new StoredRelease(commit);
+        using (var log = release.Files.Open("/stopped/__cluster_metadata-0/00000000000000000000.log", OpenFor.Writing))
+            log.SetLength(log.Length - 1);
+        var refusal = await Assert.ThrowsAnyAsync<Exception>(() => release.Start("stopped"));
+        Assert.Contains(MetadataLogRecovery.AcceptLossFile, refusal.Message);
+    }
+
+    [Theory]
+    [MemberData(nameof(Since), "e1e4a0b4")]
+    public async Task The_seen_metadata_still_keep_producer_IDs_from_being_reused(string commit)
+    {
+        var release = new StoredRelease(commit);
+        await (await release.Start("empty")).DisposeAsync();
+        var seen = release.Files.ReadAll("/stopped/ottla-metadata-seen", int.MaxValue);
+        release.Files.Replace("/empty/ottla-metadata-seen", seen);
+        await using var node = await release.Start("empty");
+        using var client = await node.Connect();
+        // The release had allocated the IDs below 1,000.
+        Assert.InRange(await OlderMetadataTests.NewProducerId(client), 1_000, long.MaxValue);
     }
 
     private static async Task AssertContents(StoredRelease release, TestNode node, bool hasTransactions = true)
