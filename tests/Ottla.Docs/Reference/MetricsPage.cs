@@ -9,14 +9,7 @@ internal static class MetricsPage
 {
     public static async Task<string> Write(Reader reader)
     {
-        // A quota's metrics disappear when its window is empty, which takes 11 s by default.
-        await reader.Starts(
-            "ottla start --override quota.window.num=600 --override remote.log.storage.system.enable=true --override rsm.config.storage.root=."
-        );
-        // An idle node has no metrics for connections, topics, groups and quotas.
-        using var connection = new TcpClient();
-        await connection.ConnectAsync(IPEndPoint.Parse(reader.Real("127.0.0.1:9092")));
-        await Work(reader);
+        using var connection = await StartBusyNode(reader);
         var page = new StringBuilder(
             """
             # Metrics reference
@@ -50,6 +43,20 @@ internal static class MetricsPage
         }
 
         return page.ToString();
+    }
+
+    /// <summary>Starts a node that has all these metrics for as long as the returned connection is open.</summary>
+    public static async Task<TcpClient> StartBusyNode(Reader reader)
+    {
+        // A quota's metrics disappear when its window is empty, which takes 11 s by default.
+        await reader.Starts(
+            "ottla start --override quota.window.num=600 --override remote.log.storage.system.enable=true --override rsm.config.storage.root=."
+        );
+        // An idle node has no metrics for connections, topics, groups and quotas.
+        var connection = new TcpClient();
+        await connection.ConnectAsync(IPEndPoint.Parse(reader.Real("127.0.0.1:9092")));
+        await Work(reader);
+        return connection;
     }
 
     private static async Task Work(Reader reader)
