@@ -13,6 +13,15 @@ internal sealed class KdcServer(string folder) : IAsyncDisposable
     public const string Realm = "OTTLA.TEST";
     public const string PartnerRealm = "PARTNER.TEST";
 
+    private const string WithoutDns = """
+        [libdefaults]
+        dns_lookup_kdc = false
+        dns_lookup_realm = false
+        dns_uri_lookup = false
+        dns_canonicalize_hostname = false
+        qualify_shortname = ""
+        """;
+
     private static readonly string[] Programs = ["krb5kdc", "kdb5_util", "kadmin.local", "kinit"];
 
     private ChildProcess? _server;
@@ -23,7 +32,7 @@ internal sealed class KdcServer(string folder) : IAsyncDisposable
     public (string Name, string Value)[] Variables =>
         [
             ("KAFKA_OPTS", $"-Djava.security.krb5.conf={folder}/krb5.conf"),
-            ("KRB5_CONFIG", $"{folder}/missing.conf"),
+            ("KRB5_CONFIG", $"{folder}/no-realms.conf"),
             ("KRB5CCNAME", $"FILE:{folder}/missing.tickets"),
             ("KRB5RCACHEDIR", folder),
         ];
@@ -35,16 +44,12 @@ internal sealed class KdcServer(string folder) : IAsyncDisposable
     {
         var address = $"127.0.0.1:{ReservedPort.Next()}";
         string[] realms = [Realm, PartnerRealm];
+        await File.WriteAllTextAsync($"{folder}/no-realms.conf", WithoutDns);
         await File.WriteAllTextAsync(
             $"{folder}/krb5.conf",
             $"""
-            [libdefaults]
+            {WithoutDns}
             default_realm = {Realm}
-            dns_lookup_kdc = false
-            dns_lookup_realm = false
-            dns_uri_lookup = false
-            dns_canonicalize_hostname = false
-            qualify_shortname = ""
             udp_preference_limit = 1
             [domain_realm]
             localhost = {Realm}
