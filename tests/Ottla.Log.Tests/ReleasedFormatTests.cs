@@ -5,7 +5,6 @@ using Ottla.Log.Segments;
 using Ottla.Log.State;
 using Ottla.Log.Tests.Scrubbing;
 using Ottla.Protocol.Batches;
-using Ottla.Runtime.Files;
 using static Ottla.Log.Tests.Scrubbing.DamageFixture;
 
 namespace Ottla.Log.Tests;

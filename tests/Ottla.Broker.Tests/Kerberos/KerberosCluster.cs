@@ -3,7 +3,7 @@ using Ottla.TestSupport.Tools;
 
 namespace Ottla.Broker.Tests.Kerberos;
 
-/// <summary>A KDC and two nodes with an authorizer. Every listener accepts only GSSAPI, also the controller's.</summary>
+/// <summary>A KDC and two nodes with an authorizer. All their listeners accept only GSSAPI.</summary>
 /// <remarks>Nodes and clients are processes, because the Kerberos library has one config file per process.</remarks>
 public sealed class KerberosCluster : IAsyncLifetime
 {

@@ -51,7 +51,8 @@ public class OlderClient {
             consumer.assign(List.of(FIRST));
             for (var record : read(consumer, 5)) {
                 String trace = new String(record.headers().lastHeader("trace").value(), StandardCharsets.UTF_8);
-                System.out.printf("read %d %d %s %s %s%n", record.offset(), record.timestamp(), trace, record.key(), record.value());
+                System.out.printf(
+                    "read %d %d %s %s %s%n", record.offset(), record.timestamp(), trace, record.key(), record.value());
             }
             System.out.println("offset at 2500: " + consumer.offsetsForTimes(Map.of(FIRST, 2500L)).get(FIRST).offset());
         }
@@ -86,7 +87,8 @@ public class OlderClient {
     }
 
     static void transactions() throws Exception {
-        try (var producer = producer("transactional.id", "till"); var successor = producer("transactional.id", "till")) {
+        try (var producer = producer("transactional.id", "till");
+             var successor = producer("transactional.id", "till")) {
             producer.initTransactions();
             producer.beginTransaction();
             send(producer, FIRST, "committed");
@@ -137,8 +139,10 @@ public class OlderClient {
                 admin.describeTopics(List.of("orders")).all().get().get("orders").partitions().size() == 3);
 
             var topic = new ConfigResource(ConfigResource.Type.TOPIC, "orders");
-            admin.alterConfigs(Map.of(topic, new Config(List.of(new ConfigEntry("retention.ms", "86400000"))))).all().get();
-            Callable<ConfigEntry> retention = () -> admin.describeConfigs(List.of(topic)).all().get().get(topic).get("retention.ms");
+            var config = new Config(List.of(new ConfigEntry("retention.ms", "86400000")));
+            admin.alterConfigs(Map.of(topic, config)).all().get();
+            Callable<ConfigEntry> retention = () ->
+                admin.describeConfigs(List.of(topic)).all().get().get(topic).get("retention.ms");
             waitUntil("the retention has changed", () -> retention.call().value().equals("86400000"));
             System.out.println(retention.call().source());
 
@@ -146,7 +150,8 @@ public class OlderClient {
             var entry = new AccessControlEntry("User:alice", "*", AclOperation.READ, AclPermissionType.ALLOW);
             var acls = List.of(new AclBinding(pattern, entry));
             admin.createAcls(acls).all().get();
-            waitUntil("the ACL is listed", () -> List.copyOf(admin.describeAcls(AclBindingFilter.ANY).values().get()).equals(acls));
+            waitUntil("the ACL is listed", () ->
+                List.copyOf(admin.describeAcls(AclBindingFilter.ANY).values().get()).equals(acls));
 
             send(producer, FIRST, "deleted");
             var deletion = admin.deleteRecords(Map.of(FIRST, RecordsToDelete.beforeOffset(1)));

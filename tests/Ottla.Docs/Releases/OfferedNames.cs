@@ -122,7 +122,7 @@ internal static partial class OfferedNames
     [GeneratedRegex(@"\{(?:([\w-]+),?)+\}\s+\.\.\.")]
     private static partial Regex Subcommands();
 
-    /// <summary>The usage, or the name in an option's row. A description may also mention other verbs' options.</summary>
+    /// <summary>The usage, or the name in an option's row. Descriptions also mention other verbs' options.</summary>
     [GeneratedRegex(@"^(?i:usage): .*(\n {7}.*)*|^ {0,2}--\S+", RegexOptions.Multiline)]
     private static partial Regex Declaration();
 

@@ -2,7 +2,7 @@ using Ottla.Docs.Reference;
 
 namespace Ottla.Docs.Releases;
 
-/// <summary>Scripts, properties files and dashboards use the names in `released-names.txt`, so all must remain.</summary>
+/// <summary>Users' scripts, configs and dashboards have the names in `released-names.txt`, so all must stay.</summary>
 /// <remarks>
 /// At a release, `OTTLA_ADD_RELEASED_NAMES=1 dotnet test tests/Ottla.Docs --filter ReleasedNamesTests` adds the new
 /// names. It never removes one.
