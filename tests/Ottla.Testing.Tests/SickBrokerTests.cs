@@ -8,7 +8,10 @@ public sealed class SickBrokerTests
     [Fact]
     public async Task A_librdkafka_producer_leaves_a_hung_disk_and_keeps_its_order()
     {
-        await using var kafka = await InProcessCluster.Start(options => options.Brokers = 3);
+        // If a stall of the machine ended all sessions, the hung broker could return as the only member of the ISR.
+        await using var kafka = await InProcessCluster.Start(brokers: 3, options =>
+            options.Config["broker.session.timeout.ms"] = "600000"
+        );
         await kafka.CreateTopicAsync("orders", partitions: 1);
         using var producer = kafka.Producer(config =>
             (config.EnableIdempotence, config.BatchNumMessages, config.SocketTimeoutMs) = (true, 1, 300_000)
