@@ -1,12 +1,17 @@
 using System.Runtime.CompilerServices;
 using Ottla.Conformance.Tests.Clusters;
 using Ottla.Conformance.Tests.Comparing;
+using Ottla.Conformance.Tests.Differences;
 
 namespace Ottla.Conformance.Tests;
 
 /// <summary>The comparison must find what differs, and must not excuse more than its table says.</summary>
 public sealed class TranscriptTests
 {
+    private const string Request = "Metadata v13, a topic (Anonymous at Broker): ";
+
+    private static readonly OttlaResult _forTopic = OttlaResult.For(ApiKey.Metadata, "a topic");
+
     [Fact]
     public void The_order_of_topics_and_their_random_IDs_make_no_difference() =>
         Assert.Empty(Compare(ResponseWith(Topic("a"), Topic("b")), ResponseWith(Topic("b"), Topic("a"))));
@@ -30,12 +35,76 @@ public sealed class TranscriptTests
     [InlineData(ErrorCode.TopicAuthorizationFailed, ErrorCode.None)]
     [InlineData(ErrorCode.None, ErrorCode.TopicAuthorizationFailed)]
     [InlineData(ErrorCode.InvalidRequest, ErrorCode.None)]
+    [InlineData(ErrorCode.InvalidRequest, ErrorCode.TopicAuthorizationFailed)]
+    [InlineData(ErrorCode.UnknownServerError, ErrorCode.None)]
     [InlineData(ErrorCode.TopicAuthorizationFailed, ErrorCode.UnknownTopicOrPartition)]
     public void Another_error_code_is_not_an_intended_difference(ErrorCode kafka, ErrorCode ottla) =>
+        Assert.Equal(["response/ErrorCode"], Compare(Failure(kafka), Failure(ottla)));
+
+    [Fact]
+    public void A_request_that_only_one_side_has_received_is_a_finding()
+    {
+        var (comparison, received) = (new Comparison([]), TranscriptOf(ResponseWith()));
+
+        Assert.Equal([Request + "only Kafka has received this request"], comparison.Compare(received, new()));
+        Assert.Equal([Request + "only Ottla has received this request"], comparison.Compare(new(), received));
+    }
+
+    [Theory]
+    [InlineData(ErrorCode.InvalidTopicException, true)]
+    [InlineData(ErrorCode.InvalidRequest, false)]
+    [InlineData(ErrorCode.None, false)]
+    [InlineData(ErrorCode.UnknownServerError, false)]
+    public void Only_the_stated_error_is_intended_and_not_even_Kafkas(ErrorCode ottla, bool isIntended)
+    {
+        var intended = _forTopic.Returns(ErrorCode.InvalidTopicException);
+
+        var findings = Compare(intended, Failure(ErrorCode.UnknownServerError), Failure(ottla));
+
+        Assert.Equal(isIntended, findings.Count == 0);
+    }
+
+    [Fact]
+    public void Only_the_stated_value_of_the_stated_field_is_intended()
+    {
+        var intended = _forTopic.With("ControllerId", "1");
+        var kafka = new MetadataResponse { ControllerId = 2 };
+
+        Assert.Empty(Compare(intended, kafka, new MetadataResponse { ControllerId = 1 }));
         Assert.Equal(
-            ["response/ErrorCode"],
-            Compare(new MetadataResponse { ErrorCode = kafka }, new MetadataResponse { ErrorCode = ottla })
+            [Request + "response/ControllerId is 3, but 2 on Kafka"],
+            Compare(intended, kafka, new MetadataResponse { ControllerId = 3 })
         );
+        Assert.Equal(
+            [Request + "response/ClusterId is \"1\", but null on Kafka"],
+            Compare(intended, kafka, new MetadataResponse { ControllerId = 1, ClusterId = "1" })
+        );
+    }
+
+    [Fact]
+    public void An_added_element_must_have_the_stated_values_and_no_other_error()
+    {
+        var intended = _forTopic.Adds("Topics", ("ReplicaNodes", "[1]"));
+        var failed = Topic("a", 1);
+        failed.ErrorCode = ErrorCode.LeaderNotAvailable;
+
+        Assert.Empty(Compare(intended, ResponseWith(), ResponseWith(Topic("a", 1))));
+        Assert.Single(Compare(intended, ResponseWith(), ResponseWith(Topic("a", 2))));
+        Assert.Single(Compare(intended, ResponseWith(), ResponseWith(failed)));
+    }
+
+    [Fact]
+    public void Each_situation_and_statement_that_explains_no_difference_is_a_finding()
+    {
+        var comparison = new Comparison([
+            OttlaResult.For(ApiKey.Metadata, "a topic", "no topic").With("ControllerId", "1").Omits("Topics"),
+        ]);
+
+        comparison.Compare(TranscriptOf(ResponseWith()), TranscriptOf(new MetadataResponse { ControllerId = 1 }));
+
+        const string Start = "The intended difference for Metadata [a topic, no topic] matches nothing: ";
+        Assert.Equal([Start + "no topic", Start + "Topics is shorter"], comparison.Unneeded());
+    }
 
     [Fact]
     public void The_docs_have_the_table_of_intended_differences()
@@ -63,18 +132,20 @@ public sealed class TranscriptTests
             Partitions = [new() { ReplicaNodes = [.. replicas] }],
         };
 
-    private static string[] Compare(IResponse kafka, IResponse? ottla)
-    {
-        var differences = Transcript.Compare(TranscriptOf(kafka), TranscriptOf(ottla));
-        return
+    /// <summary>Returns the paths of the fields that differ, although the table does not say so.</summary>
+    private static string[] Compare(IResponse kafka, IResponse? ottla) =>
         [
-            .. differences
-                .Where(difference => !IntendedDifferences.Contains(difference))
-                .Select(difference => difference.Field),
+            .. new Comparison(IntendedDifferences.Results)
+                .Compare(TranscriptOf(kafka), TranscriptOf(ottla))
+                .Select(finding => finding[Request.Length..].Split(" is ")[0]),
         ];
-    }
 
-    private static Transcript TranscriptOf(IResponse? response)
+    private static List<string> Compare(OttlaResult intended, IResponse kafka, IResponse ottla) =>
+        new Comparison([intended]).Compare(TranscriptOf(kafka), TranscriptOf(ottla));
+
+    private static MetadataResponse Failure(ErrorCode error) => new() { ErrorCode = error };
+
+    internal static Transcript TranscriptOf(IResponse? response)
     {
         var transcript = new Transcript();
         var fields = new ResponseFields(new VaryingValues("/folder", new Dictionary<string, int>())).Of(response);

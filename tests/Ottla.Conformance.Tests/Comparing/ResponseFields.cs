@@ -12,8 +12,10 @@ namespace Ottla.Conformance.Tests.Comparing;
 /// </remarks>
 internal sealed class ResponseFields(VaryingValues varying)
 {
+    /// <summary>The value of a structure itself.</summary>
+    public const string Present = "present";
+
     private const string Root = "response";
-    private const string Present = "present";
     private const string Closed = "a closed connection";
 
     /// <summary>The fields that identify an element of a list.</summary>
@@ -102,13 +104,17 @@ internal sealed class ResponseFields(VaryingValues varying)
     {
         fields[path] = "a list";
         var occurrences = new Dictionary<string, int>();
-        foreach (var element in elements)
+        // Kafka shuffles the results of DeleteTopics, where one topic can be both named and given by its ID.
+        foreach (var element in elements.Cast<object>().OrderBy(IsDeletionById))
         {
             var identity = IdentityOf(element).Replace('/', '\\');
             var occurrence = occurrences[identity] = occurrences.GetValueOrDefault(identity) + 1;
             AddStructure(fields, occurrence == 1 ? $"{path}[{identity}]" : $"{path}[{identity}#{occurrence}]", element);
         }
     }
+
+    private static bool IsDeletionById(object element) =>
+        element is DeleteTopicsResponse.DeletableTopicResult { TopicId.IsZero: false };
 
     private string IdentityOf(object element)
     {
