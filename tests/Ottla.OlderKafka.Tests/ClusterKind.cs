@@ -14,6 +14,9 @@ public sealed record ClusterKind(Version Release, bool UsesZooKeeper, bool HasTo
 
     public string? Home => Environment.GetEnvironmentVariable(HomeVariable) is { Length: > 0 } home ? home : null;
 
+    public void SkipIfMissing() =>
+        Assert.SkipWhen(Home is null, $"Set {HomeVariable} to the folder of Apache Kafka {Release}.");
+
     public bool Meets(Requirement requirement) =>
         Release >= Version.Parse(requirement.Release) && !(requirement.NeedsKRaft && UsesZooKeeper);
 }

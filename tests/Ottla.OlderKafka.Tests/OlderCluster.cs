@@ -35,10 +35,15 @@ public abstract class OlderCluster(ClusterKind kind) : IAsyncLifetime
     /// <summary>The controller's listener, in a cluster without ZooKeeper.</summary>
     public string ControllerAddress => $"127.0.0.1:{_metadataPort}";
 
+    public string ZooKeeperAddress => $"127.0.0.1:{_metadataPort}";
+
     public AdminClient Admin { get; private set; } = null!;
 
-    public void SkipIfMissing() =>
-        Assert.SkipWhen(kind.Home is null, $"Set {kind.HomeVariable} to the folder of Apache Kafka {kind.Release}.");
+    /// <summary>The environment of Kafka's scripts. The processes end before the optimizing compiler pays off.</summary>
+    public static (string Name, string Value)[] JvmVariables(string logFolder) =>
+        [("KAFKA_OPTS", "-XX:TieredStopAtLevel=1"), ("KAFKA_HEAP_OPTS", "-Xmx384m"), ("LOG_DIR", logFolder)];
+
+    public void SkipIfMissing() => kind.SkipIfMissing();
 
     public async ValueTask InitializeAsync()
     {
@@ -46,7 +51,7 @@ public abstract class OlderCluster(ClusterKind kind) : IAsyncLifetime
             return;
         if (kind.UsesZooKeeper)
             _zooKeeper = Start("zookeeper-server-start.sh", await Write("zookeeper", ZooKeeperProperties()));
-        await Task.WhenAll(_brokers.Select(StartBroker));
+        await Task.WhenAll(_brokers.Select(broker => StartBroker(broker, changes: [])));
 
         _client = new KafkaClient($"127.0.0.1:{_brokers[0].Port}");
         Admin = _client.CreateAdminClient();
@@ -65,6 +70,21 @@ public abstract class OlderCluster(ClusterKind kind) : IAsyncLifetime
             await process.DisposeAsync();
         broker.Process = null;
     }
+
+    public string DataDirectoryOf(int brokerId) => Path.Combine(_folder, $"data-{brokerId}");
+
+    /// <summary>Stops a broker gracefully, so that ZooKeeper accepts it again before its session would expire.</summary>
+    public async Task Stop(int brokerId)
+    {
+        var process = _brokers[brokerId - 1].Process!.Process;
+        ChildProcess.Signal(process.Id);
+        await process.WaitForExitAsync().WaitAsync(TestWait.Timeout);
+        await Kill(brokerId);
+    }
+
+    /// <summary>Starts a stopped broker.</summary>
+    /// <param name="changes">Lines that replace the original configs. A name without a value removes one.</param>
+    public Task Restart(int brokerId, params string[] changes) => StartBroker(_brokers[brokerId - 1], changes);
 
     /// <summary>Creates a topic with a replica on both brokers, and waits until its partitions have leaders.</summary>
     public async Task CreateTopic(string name, int partitions = 1)
@@ -95,10 +115,11 @@ public abstract class OlderCluster(ClusterKind kind) : IAsyncLifetime
         GC.SuppressFinalize(this);
     }
 
-    private async Task StartBroker(Broker broker)
+    private async Task StartBroker(Broker broker, string[] changes)
     {
-        var properties = await Write($"broker-{broker.Id}", PropertiesOf(broker));
-        if (!kind.UsesZooKeeper)
+        var lines = changes.UnionBy(PropertiesOf(broker), line => line.Split('=')[0]).Where(line => line.Contains('='));
+        var properties = await Write($"broker-{broker.Id}", lines);
+        if (!kind.UsesZooKeeper && !Directory.Exists(DataDirectoryOf(broker.Id)))
         {
             await using var format = Start(
                 "kafka-storage.sh",
@@ -134,10 +155,7 @@ public abstract class OlderCluster(ClusterKind kind) : IAsyncLifetime
     private ChildProcess Start(string script, params string[] arguments) =>
         new(
             ["bash", Path.Combine(kind.Home!, "bin", script), .. arguments],
-            // The processes end before the JVM's optimizing compiler pays off.
-            ("KAFKA_OPTS", "-XX:TieredStopAtLevel=1"),
-            ("KAFKA_HEAP_OPTS", "-Xmx384m"),
-            ("LOG_DIR", Path.Combine(_folder, "logs"))
+            JvmVariables(Path.Combine(_folder, "logs"))
         );
 
     private async Task<string> Write(string name, IEnumerable<string> lines)
@@ -164,7 +182,7 @@ public abstract class OlderCluster(ClusterKind kind) : IAsyncLifetime
         [
             $"listeners={listeners}{(isController ? $",CONTROLLER://127.0.0.1:{_metadataPort}" : "")}",
             $"advertised.listeners={listeners}",
-            $"log.dirs={_folder}/data-{broker.Id}",
+            $"log.dirs={DataDirectoryOf(broker.Id)}",
             "sasl.enabled.mechanisms=PLAIN",
             $"listener.name.sasl_plaintext.plain.sasl.jaas.config={PlainLogin} user_alice=\"secret\";",
             "delegation.token.secret.key=secret",
@@ -182,7 +200,7 @@ public abstract class OlderCluster(ClusterKind kind) : IAsyncLifetime
         string[] ofZooKeeper =
         [
             $"broker.id={broker.Id}",
-            $"zookeeper.connect=127.0.0.1:{_metadataPort}",
+            $"zookeeper.connect={ZooKeeperAddress}",
             "zookeeper.connection.timeout.ms=120000",
             "authorizer.class.name=kafka.security.authorizer.AclAuthorizer",
         ];
