@@ -1,7 +1,10 @@
 using System.Collections.Concurrent;
+using Ottla.Broker.Cluster.Controllers;
 using Ottla.Broker.Replication;
+using Ottla.Broker.Tests.Cluster.Controllers;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
 using Ottla.Runtime.Files;
 
 namespace Ottla.Broker.Tests.Replication;
@@ -118,6 +121,28 @@ public sealed class AlterPartitionManagerTests
         await Task.Delay(100);
         Assert.Single(_sent);
         await time.SkipBackoffsUntil(() => _sent.Count == 2);
+    }
+
+    [Theory]
+    [InlineData(true, ErrorCode.StaleBrokerEpoch)]
+    [InlineData(false, ErrorCode.UnsupportedVersion)]
+    public async Task The_sender_returns_the_controllers_response_or_the_reason_why_there_is_none(
+        bool isServed,
+        ErrorCode expected
+    )
+    {
+        var response = new AlterPartitionResponse { ErrorCode = ErrorCode.StaleBrokerEpoch };
+        var controllers = new ScriptedControllers((_, _, _) => response);
+        if (!isServed)
+            controllers.SupportedVersions = key => key == ApiKey.AlterPartition ? null : new VersionRange(0, 4);
+        var active = new ActiveController();
+        active.Set(ScriptedControllers.LocationOf(2));
+        using var channel = controllers.Channel(active, _fixture.Time);
+        var send = AlterPartitionManager.CreateSender(channel, CancellationToken.None);
+
+        var received = await send(new AlterPartitionRequest()).WaitAsync(TestWait.Timeout);
+
+        Assert.Equal(expected, received.ErrorCode);
     }
 
     private AlterPartitionManager CreateIsrChanges(TimeProvider? time = null) =>

@@ -35,6 +35,24 @@ public sealed class AppendQueueTests
         Assert.Equal(2, _writes.Count(call => call.Path.EndsWith(".log", StringComparison.Ordinal)));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Batches_with_the_acks_mode_of_the_oldest_are_written_first_and_then_the_others(bool firstWantsAll)
+    {
+        var weather = HostPartition("weather");
+        var appends = new[] { firstWantsAll, !firstWantsAll, firstWantsAll }
+            .Select(wantsAll => QueuedAppend.Of(PendingBatchOf(Batch.Of("a")), wantsAll, RequestArena.None))
+            .ToList();
+        var turn = new Turn();
+        turn.Begin(isShared: true);
+        appends.ForEach(append => weather.AppendQueue.Enqueue(append, turn));
+        turn.End();
+
+        Assert.Equal([0L, 2, 1], appends.Select(append => append.Batch.BaseOffset.Value));
+        Assert.Equal(3, weather.Log!.LogEndOffset.Value);
+    }
+
     [Fact]
     public void A_rejected_batch_does_not_affect_the_others()
     {

@@ -2,8 +2,14 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Ottla.Broker.Replication;
 using Ottla.Broker.Replication.Following;
 using Ottla.Log;
+using Ottla.Protocol.Batches;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
+using Ottla.Runtime;
+using Ottla.Runtime.Files;
+using Ottla.Runtime.Loops;
+using Ottla.TestSupport.Nodes;
 
 namespace Ottla.Broker.Tests.Replication;
 
@@ -14,6 +20,8 @@ public sealed class FetchResponseApplierTests : IFetchLoop
     private readonly ManualTime _time = new();
     private Func<int, int> _appendMsOf = _ => 1;
     private int _appliedCount;
+    private Partition? _partition;
+    private Action<FollowerCommand> _onApply = _ => { };
     private int _replacementCount;
 
     [Fact]
@@ -41,14 +49,63 @@ public sealed class FetchResponseApplierTests : IFetchLoop
         Assert.Equal((appliedCount, 1), (_appliedCount, _replacementCount));
     }
 
-    Partition? IFetchLoop.Find(FollowKey key) => null;
+    [Fact]
+    public async Task A_slow_log_gets_copies_of_at_most_32_MiB_and_the_other_records_are_fetched_again()
+    {
+        _partition = new ReplicaFixture(new MemoryFileSystem(), time: _time).Host("slow", [1, 2], leader: 2);
+        using (_partition.WriteMonitor.EnterWriterLockAndTimeWrite(_partition.Hosted!, bytes: 1))
+            _time.Advance(DiskActivity.Slow);
+        var records = new byte[(1 << 20) + 1];
+        using var mayAppend = new ManualResetEventSlim();
+        var intactCopies = 0;
+        _appendMsOf = _ => 0;
+        _onApply = command =>
+        {
+            mayAppend.Wait(TestWait.Timeout);
+            intactCopies += command.Records.Span.SequenceEqual(new byte[records.Length]) ? 1 : 0;
+        };
+        var (follower, response) = Fetch(partitionCount: 40, records);
+        var applier = CreateApplier(follower);
+
+        await applier.ApplyAll(response, new FetchLoopRun());
+        Array.Fill(records, byte.MaxValue);
+        var stopping = applier.DisposeAsync();
+        mayAppend.Set();
+        await stopping;
+
+        Assert.Equal((32, 32), (_appliedCount, intactCopies));
+        Assert.Equal(40, PartitionsInNextFetch(follower, afterMs: new FollowerLimits().BackoffMs));
+    }
+
+    [Fact]
+    public async Task A_partition_is_not_fetched_again_before_its_records_are_flushed()
+    {
+        var flushes = new SteppedScheduler();
+        _partition = new ReplicaFixture(new MemoryFileSystem(), flushes: flushes).Host("flushed", [1, 2], leader: 2);
+        _onApply = command => _partition.Follower.Apply(command, new PendingBatch[1]);
+        var (follower, response) = Fetch(1, Batch.Of(new BatchOptions { PartitionLeaderEpoch = new(0) }, "a").Memory);
+        var applier = CreateApplier(follower);
+
+        var applying = applier.ApplyAll(response, new FetchLoopRun());
+        // The fetch loop stops waiting, so that other partitions could continue.
+        _time.Advance(TimeSpan.FromSeconds(2));
+        await applying.WaitAsync(TestWait.Timeout);
+        Assert.Equal(0, PartitionsInNextFetch(follower));
+
+        flushes.RunAll();
+        await applier.DisposeAsync().AsTask().WaitAsync(TestWait.Timeout);
+        Assert.Equal(1, PartitionsInNextFetch(follower));
+    }
+
+    Partition? IFetchLoop.Find(FollowKey key) => _partition;
 
     Partition? IFetchLoop.Apply(in FollowerCommand command, PendingBatch[] batchBuffer)
     {
         _appliedCount++;
+        _onApply(command);
         for (var ms = 0; ms < _appendMsOf(command.Key.Partition); ms++)
             _time.Advance(TimeSpan.FromMilliseconds(1));
-        return null;
+        return _partition;
     }
 
     Task IFetchLoop.Run(List<PendingFlush>? flushing)
@@ -62,7 +119,33 @@ public sealed class FetchResponseApplierTests : IFetchLoop
         // No fetch follows.
     }
 
+    /// <summary>Follows partitions, and returns a response that has the same records for each.</summary>
+    private (FollowerStateMachine, FetchResponse) Fetch(int partitionCount, ReadOnlyMemory<byte> records)
+    {
+        var follower = new FollowerStateMachine(new BrokerId(2), () => new BrokerEpoch(102), new FollowerLimits());
+        var topic = new FetchResponse.FetchableTopicResponse { TopicId = ReplicaFixture.Id };
+        for (var number = 0; number < partitionCount; number++)
+        {
+            follower.Follow(new FollowKey(topic.TopicId, number), new LeaderEpoch(0), position: default);
+            topic.Partitions.Add(new() { PartitionIndex = number, Records = new Records(records) });
+        }
+
+        PartitionsInNextFetch(follower);
+        return (follower, new FetchResponse { Responses = [topic] });
+    }
+
+    /// <summary>The responses have no session, so each fetch lists all partitions that are due.</summary>
+    private int PartitionsInNextFetch(FollowerStateMachine follower, int afterMs = 0) =>
+        follower.BuildNextFetch(_time.MonotonicMs() + afterMs)?.Topics.Sum(topic => topic.Partitions.Count) ?? 0;
+
     private async Task ApplyResponse()
+    {
+        var (follower, response) = Fetch(PartitionCount, records: Array.Empty<byte>());
+        await using var applier = CreateApplier(follower);
+        await applier.ApplyAll(response, new FetchLoopRun());
+    }
+
+    private FetchResponseApplier CreateApplier(FollowerStateMachine follower)
     {
         var context = new FetcherContext
         {
@@ -76,16 +159,6 @@ public sealed class FetchResponseApplierTests : IFetchLoop
             Log = NullLogger.Instance,
             Fault = fault => throw fault,
         };
-        var follower = new FollowerStateMachine(context.Self, context.SelfEpoch, context.Limits);
-        var topic = new FetchResponse.FetchableTopicResponse { TopicId = ReplicaFixture.Id };
-        for (var number = 0; number < PartitionCount; number++)
-        {
-            follower.Follow(new FollowKey(topic.TopicId, number), new LeaderEpoch(0), position: default);
-            topic.Partitions.Add(new() { PartitionIndex = number });
-        }
-
-        follower.BuildNextFetch(context.NowMs);
-        await using var applier = new FetchResponseApplier(this, follower, leader: 1, context, CancellationToken.None);
-        await applier.ApplyAll(new FetchResponse { Responses = [topic] }, new FetchLoopRun());
+        return new(this, follower, leader: 1, context, CancellationToken.None);
     }
 }

@@ -5,6 +5,7 @@ using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Files;
 using Ottla.Runtime.Loops;
 using Ottla.Runtime.Platform;
+using Ottla.TestSupport.Nodes;
 
 namespace Ottla.Broker.Tests.Replication;
 
@@ -52,6 +53,31 @@ public sealed class PartitionCacheTests : ILoopScheduler
         fixture.Time.Advance(TimeSpan.FromMilliseconds(2 * ReadPositions.PeriodMs));
         Append(partition, 8);
         Assert.Equal(24, Reached(FileOperation.Evict));
+    }
+
+    [Fact]
+    public void A_read_position_counts_until_the_end_of_the_next_period()
+    {
+        var positions = new ReadPositions();
+        positions.Note(new Offset(10), nowMs: ReadPositions.PeriodMs - 1);
+        positions.Note(new Offset(20), nowMs: ReadPositions.PeriodMs);
+
+        Assert.Equal(10, positions.Lowest(2 * ReadPositions.PeriodMs - 1).Value);
+        Assert.Equal(20, positions.Lowest(2 * ReadPositions.PeriodMs).Value);
+    }
+
+    [Fact]
+    public void A_leader_keeps_a_tiered_log_cached_because_it_still_has_to_copy_it()
+    {
+        var partition = CreateFixture(CachePolicy.Unread).Host("t", [1]);
+        var settings = TestNode
+            .Settings()
+            .ForTopic(new Dictionary<string, string> { ["remote.storage.enable"] = "true" });
+        partition.Topic.Apply(new TopicPolicy(settings, int.MaxValue, hasRemoteStorage: true));
+
+        Append(partition, 25);
+
+        Assert.Equal((24, 0), (Reached(FileOperation.Writeback), Reached(FileOperation.Evict)));
     }
 
     [Fact]

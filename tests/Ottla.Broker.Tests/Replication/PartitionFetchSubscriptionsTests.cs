@@ -1,4 +1,5 @@
 using Ottla.Broker.Replication.Waiting;
+using Ottla.Runtime.Files;
 using Ottla.Runtime.Loops;
 
 namespace Ottla.Broker.Tests.Replication;
@@ -44,6 +45,22 @@ public sealed class PartitionFetchSubscriptionsTests
             _subscriptions.Wake(FetchSignal.LogEnd);
             Assert.Equal(subscribed, watch.TakeChangedPartitions());
         }
+    }
+
+    [Fact]
+    public void An_entry_that_watches_another_partition_is_no_longer_woken_by_the_first()
+    {
+        var fixture = new ReplicaFixture(new MemoryFileSystem());
+        var (first, second) = (fixture.Host("first", [1]), fixture.Host("second", [1]));
+        var (watch, entry) = (new FetchWatch(), new FetchEntry());
+        watch.Add(entry, first, FetchSignal.LogEnd);
+        watch.Add(entry, second, FetchSignal.LogEnd);
+
+        ReplicaFixture.Append(first, "a");
+        Assert.Empty(watch.TakeChangedPartitions());
+
+        ReplicaFixture.Append(second, "a");
+        Assert.Equal([entry], watch.TakeChangedPartitions());
     }
 
     private async Task<Turn?> WaitAndReturnTurn()

@@ -48,6 +48,23 @@ public sealed class PartitionFollowerTests
         Assert.Equal(keepsLostEnd, partition.Hosted.LostEnd is not null);
     }
 
+    [Theory]
+    [InlineData(0, ErrorCode.CorruptMessage)]
+    [InlineData(1, ErrorCode.None)]
+    public void A_partial_batch_is_ignored_after_a_whole_one_but_is_an_error_by_itself(
+        int wholeBatches,
+        ErrorCode error
+    )
+    {
+        var partition = _fixture.Host("weather", [1, 2], leader: 2);
+        var batch = Batch.Of(new BatchOptions { PartitionLeaderEpoch = new(0) }, "a").Memory.ToArray();
+        byte[] records = [.. batch.Take(wholeBatches * batch.Length), .. batch[..^1]];
+        var append = new FollowerCommand(default, new(0), FollowerAction.Append, Records: records);
+
+        Assert.Equal(error, partition.Follower.Apply(append, new PendingBatch[2]).Error);
+        Assert.Equal(wholeBatches, partition.Log!.LogEndOffset.Value);
+    }
+
     [Fact]
     public void A_follower_applies_only_commands_of_its_current_epoch()
     {
