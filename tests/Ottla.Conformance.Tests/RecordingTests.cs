@@ -4,7 +4,7 @@ using Ottla.Conformance.Tests.Recording;
 
 namespace Ottla.Conformance.Tests;
 
-/// <summary>A recording of Kafka is reused only if it is intact and nothing that decides its content has changed.</summary>
+/// <summary>A recording of Kafka is reused only if it is intact and none of its inputs has changed.</summary>
 public sealed class RecordingTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("ottla-recordings-").FullName;

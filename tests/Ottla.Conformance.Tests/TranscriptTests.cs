@@ -28,6 +28,19 @@ public sealed class TranscriptTests
         );
 
     [Fact]
+    public void The_timestamp_of_a_record_is_exact_but_does_not_depend_on_the_time_of_the_run()
+    {
+        var found = new ListOffsetsResponse
+        {
+            Topics = [new() { Name = "a", Partitions = [new() { Timestamp = VaryingValues.ScriptTimeMs + 1 }] }],
+        };
+
+        var fields = Assert.Single(TranscriptOf(found).Responses).Value;
+
+        Assert.Equal("the script's time + 1 ms", fields["response/Topics[a]/Partitions[0]/Timestamp"]);
+    }
+
+    [Fact]
     public void A_closed_connection_is_a_difference() =>
         Assert.Equal(["response"], Compare(ResponseWith(), ottla: null));
 

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Ottla.Conformance.Tests.Clusters;
+using Ottla.TestSupport.Nodes;
 
 namespace Ottla.Conformance.Tests.Comparing;
 
@@ -8,6 +9,9 @@ namespace Ottla.Conformance.Tests.Comparing;
 internal sealed partial class VaryingValues(string folder, IReadOnlyDictionary<string, int> ports)
 {
     private const long HourMs = 3_600_000;
+
+    /// <summary>The timestamp of the script's first record. It differs between a recording and a later run.</summary>
+    public static readonly long ScriptTimeMs = Batch.TimestampMs - 2 * HourMs;
 
     /// <summary>Numbers that a node picks or measures.</summary>
     private static readonly HashSet<string> _allocated =
@@ -33,6 +37,8 @@ internal sealed partial class VaryingValues(string folder, IReadOnlyDictionary<s
         {
             (_, Uuid id) => _names.GetValueOrDefault(id, "an ID"),
             (_, long and >= 0) when _allocated.Contains(field) => "a number",
+            (_, long timeMs) when timeMs >= ScriptTimeMs && timeMs < ScriptTimeMs + HourMs =>
+                $"the script's time + {timeMs - ScriptTimeMs} ms",
             (_, long timeMs) => TimeFromNow(timeMs),
             ("SessionId" or "SubscriptionId" or "ThrottleTimeMs", int and not 0) => "a number",
             ("Port", _) => WithPlaceholders($"{value}"),

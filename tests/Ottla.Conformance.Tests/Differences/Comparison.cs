@@ -50,7 +50,7 @@ internal sealed class Comparison(IReadOnlyList<OttlaResult> intended)
         return findings;
     }
 
-    /// <summary>Marks the first statement that explains the difference as needed. Returns false if there is none.</summary>
+    /// <summary>Marks the first statement that explains the difference as needed, if there is one.</summary>
     private bool Explain(Difference difference, List<OttlaResult> results)
     {
         foreach (var result in results)

@@ -7,7 +7,7 @@ namespace Ottla.Conformance.Tests.Differences;
 
 internal sealed record IntendedDifference(string What, string Reason, params OttlaResult[] Results);
 
-/// <summary>Where Ottla's responses differ from Kafka's on purpose. `docs/reference/apis.md` has the same table.</summary>
+/// <summary>Where Ottla's responses differ on purpose. `docs/reference/apis.md` has the same table.</summary>
 internal static class IntendedDifferences
 {
     private const string NameTwice = "a name given twice";
@@ -200,7 +200,7 @@ internal static class IntendedDifferences
             Denied(api, situations).Returns(TopicAuthorizationFailed);
     }
 
-    /// <summary>Kafka checks first whether the feature levels enable an API, and Ottla checks the rights first.</summary>
+    /// <summary>Kafka checks the feature levels first, and Ottla checks the rights first.</summary>
     private static IEnumerable<OttlaResult> DeniedAndDisabled()
     {
         ApiKey[] heartbeats = [ApiKey.ConsumerGroupHeartbeat, ApiKey.ShareGroupHeartbeat, ApiKey.StreamsGroupHeartbeat];

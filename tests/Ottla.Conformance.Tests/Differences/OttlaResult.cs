@@ -46,7 +46,7 @@ internal sealed record OttlaResult
     /// <summary>Selects the requests to which Kafka returns only this error, or with `None` no error.</summary>
     public OttlaResult WhereKafkaReturns(ErrorCode error) => Where(pair => IsOnly(error, pair.KafkaErrors));
 
-    /// <summary>States the error of the response or of its elements. `None` means that it has no error anywhere.</summary>
+    /// <summary>States the error of the response or of its elements. `None` means no error anywhere.</summary>
     public OttlaResult Returns(ErrorCode error) =>
         (this with { Error = error }).State($"the error is {error}", difference =>
             difference.FieldName.EndsWith(nameof(ErrorCode)) && IsOnly(error, difference.Pair.OttlaErrors)

@@ -1,3 +1,4 @@
+using Ottla.Conformance.Tests.Comparing;
 using Ottla.Protocol.Batches;
 using Ottla.TestSupport.Nodes;
 
@@ -6,7 +7,7 @@ namespace Ottla.Conformance.Tests.Scenarios;
 internal static class RecordRequests
 {
     /// <summary>Two hours ago, so that it cannot be taken for a time from a node's clock.</summary>
-    public static readonly long TimestampMs = Batch.TimestampMs - 7_200_000;
+    public static readonly long TimestampMs = VaryingValues.ScriptTimeMs;
 
     public static Records BatchOf(BatchOptions options, params string[] values) =>
         new(
