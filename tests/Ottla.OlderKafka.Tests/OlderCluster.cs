@@ -39,7 +39,7 @@ public abstract class OlderCluster(ClusterKind kind) : IAsyncLifetime
 
     public AdminClient Admin { get; private set; } = null!;
 
-    /// <summary>The environment of Kafka's scripts. The processes end before the optimizing compiler pays off.</summary>
+    /// <summary>The environment of Kafka's scripts, which end before the optimizing compiler pays off.</summary>
     public static (string Name, string Value)[] JvmVariables(string logFolder) =>
         [("KAFKA_OPTS", "-XX:TieredStopAtLevel=1"), ("KAFKA_HEAP_OPTS", "-Xmx384m"), ("LOG_DIR", logFolder)];
 
@@ -73,7 +73,7 @@ public abstract class OlderCluster(ClusterKind kind) : IAsyncLifetime
 
     public string DataDirectoryOf(int brokerId) => Path.Combine(_folder, $"data-{brokerId}");
 
-    /// <summary>Stops a broker gracefully, so that ZooKeeper accepts it again before its session would expire.</summary>
+    /// <summary>Stops a broker gracefully, so that ZooKeeper accepts it again at once.</summary>
     public async Task Stop(int brokerId)
     {
         var process = _brokers[brokerId - 1].Process!.Process;

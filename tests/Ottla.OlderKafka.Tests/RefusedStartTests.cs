@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using Ottla.Client;
-using Ottla.Client.Admin;
 using Ottla.TestSupport.Processes;
 using Ottla.TestSupport.Tools;
 

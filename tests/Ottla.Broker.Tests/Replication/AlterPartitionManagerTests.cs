@@ -4,7 +4,6 @@ using Ottla.Broker.Replication;
 using Ottla.Broker.Tests.Cluster.Controllers;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
-using Ottla.Protocol.Wire;
 using Ottla.Runtime.Files;
 
 namespace Ottla.Broker.Tests.Replication;

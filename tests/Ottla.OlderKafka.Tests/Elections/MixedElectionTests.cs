@@ -59,7 +59,6 @@ public sealed class MixedElectionTests
         await AssertElected(upgraded, stale, before);
     }
 
-    /// <summary>The leader's connection to the hung voter stays open, with the API versions of Kafka 3.</summary>
     [Theory]
     [InlineData(Outage.Killed, Kafka3)]
     [InlineData(Outage.Killed, VoterKind.Ottla)]
@@ -72,17 +71,33 @@ public sealed class MixedElectionTests
         kafka.SetTimeout("fetch", _never);
         await Start(ottla, kafka);
         var before = await Replicate([ottla, kafka]);
-        var logLength = ottla.Log.Length;
 
-        await kafka.Fail(outage);
-        // This message follows five election timeouts, and so several rounds of pre-votes.
-        await TestWait.Until(() => ottla.Log[logLength..].Contains("No leader of the metadata quorum"));
+        await AssertKeepsEpoch(ottla, outage, kafka);
 
-        Assert.Equal(before.Epoch, ottla.StoredEpoch);
         kafka.Kind = returnsAs;
         await kafka.RecoverFrom(outage);
         var after = await Replicate([ottla, kafka], beyond: before.HighWatermark);
         Assert.True(after.Epoch > before.Epoch, $"Epoch {after.Epoch} is not newer than epoch {before.Epoch}.");
+    }
+
+    /// <summary>A follower sends nothing over that connection, so no timeout closes it before the pre-vote.</summary>
+    [Fact]
+    public async Task A_hung_Kafka_3_voter_grants_no_pre_vote_over_a_connection_from_an_earlier_election()
+    {
+        await using var quorum = new MixedQuorum(VoterKind.Ottla, Kafka3, Kafka3);
+        var (ottla, patient, late) = (quorum.Voters[0], quorum.Voters[1], quorum.Voters[2]);
+        // This lets Ottla's voter campaign first, which opens the connection.
+        patient.SetTimeout("election", TimeSpan.FromSeconds(8));
+        await Start(ottla, patient);
+        await Replicate([ottla, patient]);
+        await late.Start();
+        await Replicate(quorum.Voters);
+        await ottla.Fail(Outage.Hung);
+        await Replicate([patient, late]);
+        await ottla.RecoverFrom(Outage.Hung);
+        await Replicate(quorum.Voters);
+
+        await AssertKeepsEpoch(ottla, Outage.Hung, patient, late);
     }
 
     [Fact]
@@ -123,6 +138,19 @@ public sealed class MixedElectionTests
         VoterProcess[] others = [.. quorum.Voters.Except([stale])];
         var afterKill = await Replicate(others);
         return await Replicate(others, beyond: afterKill.HighWatermark);
+    }
+
+    /// <summary>Takes the majority away from an Ottla voter, which must not begin an election then.</summary>
+    private static async Task AssertKeepsEpoch(VoterProcess ottla, Outage outage, params VoterProcess[] others)
+    {
+        foreach (var other in others)
+            await other.Fail(outage);
+        var (epoch, logLength) = (ottla.StoredEpoch, ottla.Log.Length);
+
+        // This message follows five election timeouts, and so several rounds of pre-votes.
+        await TestWait.Until(() => ottla.Log[logLength..].Contains("No leader of the metadata quorum"));
+
+        Assert.Equal(epoch, ottla.StoredEpoch);
     }
 
     private static async Task AssertElected(VoterProcess winner, VoterProcess voter, Leadership before)

@@ -3,7 +3,7 @@ using Ottla.TestSupport.Processes;
 
 namespace Ottla.OlderKafka.Tests.Elections;
 
-/// <summary>A static quorum of three controllers. It starts none of them, and skips the test without Kafka 3.9.</summary>
+/// <summary>A static quorum of three controllers. The test starts them. It is skipped without Kafka 3.9.</summary>
 internal sealed class MixedQuorum : IAsyncDisposable
 {
     private readonly string _folder;
@@ -23,7 +23,7 @@ internal sealed class MixedQuorum : IAsyncDisposable
     public static Task Start(params IEnumerable<VoterProcess> voters) =>
         Task.WhenAll(voters.Select(voter => voter.Start()));
 
-    /// <summary>Waits until all these voters have copied a record that one of them has committed as the leader.</summary>
+    /// <summary>Waits until all these voters have copied a new record from a leader among them.</summary>
     /// <remarks>An idle controller appends a record twice a second, so the log grows without requests.</remarks>
     /// <param name="beyond">A high watermark that the log must have passed.</param>
     public static async Task<Leadership> Replicate(IReadOnlyList<VoterProcess> voters, long beyond = 0)
@@ -42,7 +42,7 @@ internal sealed class MixedQuorum : IAsyncDisposable
         {
             if (TestContext.Current.TestOutputHelper is { } output)
                 output.WriteLine($"The log of voter {voter.Id} ({voter.Kind}) ends with:\n{voter.LogTail}");
-            await voter.Kill();
+            await voter.DisposeAsync();
         }
 
         Directory.Delete(_folder, recursive: true);

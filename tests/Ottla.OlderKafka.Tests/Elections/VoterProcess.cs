@@ -22,7 +22,7 @@ public enum Outage
 }
 
 /// <summary>One controller of a <see cref="MixedQuorum"/>. It keeps its directory and port across restarts.</summary>
-internal sealed class VoterProcess
+internal sealed class VoterProcess : IAsyncDisposable
 {
     private const string MetadataTopic = "__cluster_metadata";
 
@@ -90,6 +90,8 @@ internal sealed class VoterProcess
     }
 
     public ValueTask Kill() => _node.Kill();
+
+    public ValueTask DisposeAsync() => _node.DisposeAsync();
 
     /// <summary>Returns null unless this voter is the leader.</summary>
     public async Task<DescribeQuorumResponse.PartitionData?> DescribeQuorum()
