@@ -20,14 +20,10 @@ public sealed partial class PlainCommandsTests
         "ottla NAME",
         "dotnet test tests/Ottla.Chaos.Tests --filter migrates_from_Apache_Kafka",
         "dotnet test tests/Ottla.Conformance.Tests --filter Category=Long",
-        "dotnet test tests/Ottla.OlderKafka.Tests --filter Category=OlderKafka",
-        "dotnet test tests/Ottla.Chaos.Tests --filter Category=OlderKafka",
         // RaceTests runs the built program with these arguments.
         "dotnet run --project tests/Ottla.Races -- partition 1 1000",
         "chown -R 1000 FOLDER",
         "packaging/image/build ottla:arm64 arm64",
-        "kafka-server-start.sh server.properties",
-        "kafka-storage.sh format -t ID -c server.properties",
         "buildah push ottla:latest docker://registry.example.com/ottla:0.5.0",
         "kubectl apply -f packaging/kubernetes/ottla.yaml",
         "kubectl create secret generic ottla-security"
