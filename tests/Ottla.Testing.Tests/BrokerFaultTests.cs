@@ -90,6 +90,8 @@ public sealed class BrokerFaultTests
             options.Brokers = 3;
             options.Config["broker.session.timeout.ms"] = "2500";
             options.Config["broker.heartbeat.interval.ms"] = "200";
+            // If a stall of the machine ends all sessions, a second replica must stay eligible to lead.
+            options.Config["min.insync.replicas"] = "2";
         });
         await kafka.CreateTopicAsync("orders");
         var leader = kafka.GetBroker(await kafka.GetLeaderAsync("orders"));

@@ -27,7 +27,10 @@ public sealed class SickBrokerTests
     [Fact]
     public async Task The_client_leaves_the_connection_to_a_frozen_leader()
     {
-        await using var kafka = await InProcessCluster.Start(options => options.Brokers = 3);
+        // If a stall of the machine ends all sessions, a second replica must stay eligible to lead.
+        await using var kafka = await InProcessCluster.Start(brokers: 3, options =>
+            options.Config["min.insync.replicas"] = "2"
+        );
         await kafka.CreateTopicAsync("orders", partitions: 1);
         await using var client = kafka.CreateClient(options => options.Properties["request.timeout.ms"] = "100000");
         var producer = client.CreateProducer<string, string>();
