@@ -8,14 +8,17 @@ namespace Ottla.TestSupport.Processes;
 /// </summary>
 /// <remarks>
 /// The test program starts itself with a filter for the current test. The rows of a theory share one such process, in
-/// which they run one after another, so they pass or fail together.
+/// which they run one after another, so they pass or fail together. Coverage and mutants do not reach that process.
 /// </remarks>
 internal static class OwnProcess
 {
     /// <summary>The environment variable with the name of the test for which the process was started.</summary>
     private const string TestVariable = "TEST_OF_OWN_PROCESS";
 
-    private static readonly ConcurrentDictionary<string, Lazy<Task<BuiltProgram>>> _runs = [];
+    /// <summary>Long enough for each row of a theory to fail by its own timeout.</summary>
+    private static readonly TimeSpan _timeout = 10 * TestWait.Timeout;
+
+    private static readonly ConcurrentDictionary<string, Lazy<Task>> _runs = [];
 
     public static Task Run(Action test) =>
         Run(() =>
@@ -35,14 +38,20 @@ internal static class OwnProcess
         }
 
         var program = context.TestAssembly!.AssemblyPath;
-        var run = await _runs.GetOrAdd(name, new Lazy<Task<BuiltProgram>>(() => Start(program, name))).Value;
-        Assert.True(run.ExitCode == 0, run.Output);
-        Assert.Matches(@"Total: [1-9]\d*, Errors: 0, Failed: 0, Skipped: 0", run.Output);
+        await _runs.GetOrAdd(name, new Lazy<Task>(() => AssertPasses(program, name))).Value;
     }
 
-    private static Task<BuiltProgram> Start(string program, string name)
+    private static async Task AssertPasses(string program, string name)
     {
-        var environment = new Dictionary<string, string> { [TestVariable] = name };
-        return BuiltProgram.Run(environment, program, "-noLogo", "-noColor", "-method", name);
+        await using var child = new ChildProcess(
+            ["dotnet", program, "-noLogo", "-noColor", "-noAutoReporters", "-method", name],
+            (TestVariable, name)
+        );
+        var exit = child.Process.WaitForExitAsync(TestContext.Current.CancellationToken);
+        await exit.WaitAsync(_timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        Assert.True(exit.IsCompletedSuccessfully, $"The test's process has not exited:\n{child.Output}");
+        Assert.True(child.Process.ExitCode == 0, child.Output);
+        Assert.Matches(@"Total: [1-9]\d*, Errors: 0, Failed: 0, Skipped: 0", child.Output);
     }
 }
