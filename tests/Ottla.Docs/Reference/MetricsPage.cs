@@ -20,6 +20,7 @@ internal static class MetricsPage
             Metrics that currently have no series are omitted. This list comes from a single node with tiered storage. In a cluster, a broker also reports follower metrics
             (`kafka_server_fetcher*`), and `ottla_consumergroup_end_offsets_age_seconds` for the lag of partitions on other brokers.
             A transaction coordinator adds its load times (`kafka_server_transaction_coordinator_metrics_*`).
+            Security adds `ottla_tls_certificate_expiry_timestamp_seconds` for a listener's stores, `ottla_authorizer_denied_total`, `ottla_authorizer_acl_count` and `kafka_server_socket_server_metrics_failed_authentication_total`.
             A node with `ottla.doctor.interval.ms` adds [the findings of `doctor`](findings.md#metrics).
             A controller that has competed in an election adds `kafka_server_raft_metrics_election_latency_*`.
 
