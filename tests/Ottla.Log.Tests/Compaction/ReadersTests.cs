@@ -113,7 +113,7 @@ public sealed class ReadersTests
     }
 
     [Fact]
-    public void Readers_see_the_last_record_of_every_key_while_the_log_is_written_and_compacted()
+    public async Task Readers_see_the_last_record_of_every_key_while_the_log_is_written_and_compacted()
     {
         const int keys = 20,
             writeRounds = 400;
@@ -138,7 +138,7 @@ public sealed class ReadersTests
                                     .Distinct()
                                     .Count();
                                 Assert.Equal(keys, seen);
-                                rounds[reader]++;
+                                Interlocked.Increment(ref rounds[reader]);
                             }
                         }
 #pragma warning disable CA1031 // Reported on the test thread.
@@ -153,6 +153,8 @@ public sealed class ReadersTests
             .ToArray();
         foreach (var thread in readers)
             thread.Start();
+        // On a busy machine, the writer could otherwise finish before a reader has begun.
+        await TestWait.Until(() => !rounds.Contains(0) || problems.Count > 0);
         for (var round = 1; round <= writeRounds; round++)
         {
             fixture.Append(($"k{round % keys}", $"{round}"), ($"k{round * 7 % keys}", $"{round}"));
@@ -165,7 +167,6 @@ public sealed class ReadersTests
         foreach (var thread in readers)
             thread.Join();
         Assert.Empty(problems);
-        Assert.All(rounds, count => Assert.True(count > 0));
         Assert.All(fixture.Directories.All, directory => Assert.True(directory.IsOnline));
     }
 
