@@ -21,7 +21,7 @@ function anchorOf(heading) {
 // The sidebar has the groups of the documentation's index, and the internals that the architecture page lists.
 const guides = read('docs/README.md').split('\n## ').slice(1).map((section) => ({
   text: section.split('\n')[0],
-  items: linksIn(section, /^\| \[(.+?)\]\((.+?)\.md\)/gm, '/docs'),
+  items: linksIn(section, /[|,] \[(.+?)\]\((.+?)\.md\)/g, '/docs'),
 }))
 const internals = linksIn(read('ARCHITECTURE.md'), /\[([^\]]+)\]\((docs\/internals\/[\w-]+)\.md\)/g, '/')
 
