@@ -32,7 +32,7 @@ internal sealed record PlantedRace(string Scenario, string Type, string Method, 
             "RecordFollowerFetch",
             TakeMonitor
         ),
-        ["AppenderMissesBatch"] = new("partition", Replication + "AppendQueue", "EndAppenderRole", TakeLock),
+        ["TwoThreadsAppend"] = new("partition", Replication + "AppendQueue", "TryBecomeAppender", TakeLock),
         ["FetchMissesAppend"] = new("produce", "Ottla.Broker.Fetching.FetchReader", "WatchPartitions", "MarkChanged"),
         ["SenderMissesResponse"] = new("connection", Net + "ResponseSender", "Continue", TakeLock),
         ["RetainedRequestIsReused"] = new("connection", Net + "ConnectionArenas", "Retain", TakeLock),
