@@ -22,7 +22,7 @@ internal sealed class TruncationChecker(IReadOnlyList<ClusterNode> nodes)
         _known.TryGetValue(log, out var before);
         if (before is not null && before.End == end && ReferenceEquals(before.Epochs, log.EpochStarts))
             return null;
-        _known.AddOrUpdate(log, new KnownLog(end, log.EpochStarts));
+        _known.AddOrUpdate(log, new KnownLog(end, log.EpochStarts, HasUnfinishedCopy(log)));
         if (before is null || before.End <= end || partition.IsLeader || !registration.HasLeader)
             return null;
         var leader = nodes[registration.Leader - 1].Server?.Partitions.Find(partition.Name);
@@ -35,6 +35,9 @@ internal sealed class TruncationChecker(IReadOnlyList<ClusterNode> nodes)
             && leaderLog.State.TombstoneRemovalsOrNull?.MayLackTombstonesFrom(before.End) == true
         )
             return null;
+        // A new leader may lack the rest of a compacted copy, which then starts over (CompactedCopyGuard).
+        if (before.HasUnfinishedCopy && !registration.ReliesOn(node.Id))
+            return null;
         var common = CommonEndOffset(
             before.Epochs,
             leaderLog.EpochStarts,
@@ -44,6 +47,9 @@ internal sealed class TruncationChecker(IReadOnlyList<ClusterNode> nodes)
             ? null
             : $"{node.Process!.Name} truncated {partition.Name} to offset {end}, although it matched its leader, node {registration.Leader}, up to {common}";
     }
+
+    private static bool HasUnfinishedCopy(PartitionLog log) =>
+        log.State.TombstoneRemovalsOrNull?.Copy?.CompleteAt > log.LogEndOffset;
 
     /// <summary>The offset up to which two logs have the same leader epochs.</summary>
     private static long CommonEndOffset(IReadOnlyList<EpochStart> one, IReadOnlyList<EpochStart> other, long end)
@@ -66,5 +72,5 @@ internal sealed class TruncationChecker(IReadOnlyList<ClusterNode> nodes)
     private static LeaderEpoch EpochAt(IReadOnlyList<EpochStart> epochs, long offset) =>
         epochs.Last(start => start.StartOffset.Value <= offset).Epoch;
 
-    private sealed record KnownLog(long End, IReadOnlyList<EpochStart> Epochs);
+    private sealed record KnownLog(long End, IReadOnlyList<EpochStart> Epochs, bool HasUnfinishedCopy);
 }
