@@ -107,6 +107,13 @@ public sealed class SeedTests
     }
 
     [Fact, Long]
+    public async Task A_seek_while_a_fetch_is_connecting_does_not_end_the_consume_loop()
+    {
+        var run = await SimulatorProgram.Run("--seeds", "96900043", "--client");
+        Assert.True(run.ExitCode == 0, run.Output);
+    }
+
+    [Fact, Long]
     public async Task The_simulated_clock_errors_do_not_make_dead_letters_invalid()
     {
         var run = await SimulatorProgram.Run("--seeds", "42234368", "--share-group");

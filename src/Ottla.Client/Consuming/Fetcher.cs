@@ -230,13 +230,17 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
         );
         try
         {
+            // A seek can change or clear a position while the connection is being opened, so they are read before.
+            var request = BuildRequest(states, maxWaitMs, metadata);
             var connection = await cluster.ConnectToNode(broker, ConnectionPurpose.Data, closed).ConfigureAwait(false);
             var api = Apis.FetchOf(states.Select(state => metadata.Topic(state.Partition.Topic)!.Id));
             var version = connection.VersionOf(api);
+            if (version < FirstVersionWithLastFetchedEpoch)
+                RemoveLastFetchedEpochs(request);
             var startedAt = cluster.Platform.Time.GetTimestamp();
             var timeoutMs = maxWaitMs + cluster.Options.RequestTimeoutMs;
             var pooledResponse = await connection
-                .SendRequestPooled(api, BuildRequest(states, maxWaitMs, metadata, version), closed, timeoutMs)
+                .SendRequestPooled(api, request, closed, timeoutMs)
                 .ConfigureAwait(false);
             var response = pooledResponse.Message;
             var latency = cluster.Platform.Time.GetElapsedTime(startedAt);
@@ -354,12 +358,7 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
             && current.LeaderEpoch > previous.LeaderEpoch;
     }
 
-    private FetchRequest BuildRequest(
-        List<PartitionState> states,
-        int maxWaitMs,
-        ClusterMetadata metadata,
-        short version
-    )
+    private FetchRequest BuildRequest(List<PartitionState> states, int maxWaitMs, ClusterMetadata metadata)
     {
         var request = new FetchRequest
         {
@@ -377,26 +376,25 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
             var topic = state.Partition.Topic;
             if (request.Topics.Count == 0 || request.Topics[^1].Topic != topic)
                 request.Topics.Add(new FetchRequest.FetchTopic { Topic = topic, TopicId = metadata.Topic(topic)!.Id });
-            request.Topics[^1].Partitions.Add(BuildFetchPartition(state, metadata, version));
+            request.Topics[^1].Partitions.Add(BuildFetchPartition(state, metadata));
         }
 
         return request;
     }
 
-    private FetchRequest.FetchPartition BuildFetchPartition(
-        PartitionState state,
-        ClusterMetadata metadata,
-        short version
-    )
-    {
-        var lastFetchedEpoch = version < FirstVersionWithLastFetchedEpoch ? LeaderEpoch.None : state.LastFetchedEpoch;
-        return new FetchRequest.FetchPartition
+    private FetchRequest.FetchPartition BuildFetchPartition(PartitionState state, ClusterMetadata metadata) =>
+        new()
         {
             Partition = state.Partition.Partition,
             FetchOffset = state.NextFetchOffset!.Value.Value,
             CurrentLeaderEpoch = metadata.Partition(state.Partition)!.LeaderEpoch.Value,
-            LastFetchedEpoch = lastFetchedEpoch.Value,
+            LastFetchedEpoch = state.LastFetchedEpoch.Value,
             PartitionMaxBytes = options.MaxPartitionFetchBytes,
         };
+
+    private static void RemoveLastFetchedEpochs(FetchRequest request)
+    {
+        foreach (var partition in request.Topics.SelectMany(topic => topic.Partitions))
+            partition.LastFetchedEpoch = LeaderEpoch.None.Value;
     }
 }
