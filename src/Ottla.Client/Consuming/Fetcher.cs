@@ -230,7 +230,7 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
         );
         try
         {
-            // A seek can change or clear a position while the connection is being opened, so they are read before.
+            // Build the request first, because a seek can change or clear a position while the connection opens.
             var request = BuildRequest(states, maxWaitMs, metadata);
             var connection = await cluster.ConnectToNode(broker, ConnectionPurpose.Data, closed).ConfigureAwait(false);
             var api = Apis.FetchOf(states.Select(state => metadata.Topic(state.Partition.Topic)!.Id));
