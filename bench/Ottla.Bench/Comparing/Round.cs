@@ -86,6 +86,9 @@ internal sealed class Round(Broker broker, string ottla, Results results)
             EnableIdempotence = true,
         };
         Add(new("Produce with zstd: broker CPU", "s/GiB"), (await ProduceGib(node, load, zstd)).BrokerCpu);
+
+        // The kernel may have reclaimed these records since the warm-up. Both brokers must find them in the page cache.
+        load.Consume(warm, RecordsPerGib);
         Add(
             new("Fetch: broker CPU", "s/GiB", "CPU, fetch"),
             (await node.Measure(() => load.Consume(warm, RecordsPerGib))).BrokerCpu
