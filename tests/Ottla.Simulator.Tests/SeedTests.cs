@@ -211,14 +211,15 @@ public sealed class SeedTests
     }
 
     /// <summary>
-    /// These seeds found a producer snapshot that a power failure had torn, and objects of an abandoned upload.
+    /// These seeds found a producer snapshot that a power failure had torn, and objects of an abandoned upload. In the
+    /// last one, a new consumer asks a former leader.
     /// </summary>
     [Fact, Long]
     public async Task A_faulty_object_store_loses_no_record_and_serves_no_wrong_one()
     {
-        var run = await SimulatorProgram.Run("--seeds", "16", "--also", "3,82,302,42234339", "--tiered");
+        var run = await SimulatorProgram.Run("--seeds", "16", "--also", "3,82,302,42234339,701252728", "--tiered");
         Assert.True(run.ExitCode == 0, run.Output);
-        Assert.Equal(5, run.Runs.Count());
+        Assert.Equal(6, run.Runs.Count());
     }
 
     [Fact, Long]

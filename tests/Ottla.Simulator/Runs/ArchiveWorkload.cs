@@ -285,7 +285,9 @@ internal sealed class ArchiveWorkload(Simulation simulation, Cluster cluster)
             simulation.ReportViolation(
                 $"{Topic} starts at offset {start}, and only records below {first} were deleted"
             );
-        var next = isLast ? first : first + simulation.Random.NextInt64(Math.Max(1, end - first));
+        var from = isLast ? first : first + simulation.Random.NextInt64(Math.Max(1, end - first));
+        var mayAskFormerLeader = FormerLeaderLacks(from);
+        var next = from;
         await using var consumer = new Consumer(
             options,
             new ConsumerOptions
@@ -295,7 +297,7 @@ internal sealed class ArchiveWorkload(Simulation simulation, Cluster cluster)
             },
             platform
         );
-        consumer.Assign(new Dictionary<TopicPartition, StartAt?> { [Partition] = StartAt.At(new(next)) });
+        consumer.Assign(new Dictionary<TopicPartition, StartAt?> { [Partition] = StartAt.At(new(from)) });
         try
         {
             for (var empty = 0; !(consumer.Position(Partition)?.Value >= end); empty++)
@@ -311,7 +313,8 @@ internal sealed class ArchiveWorkload(Simulation simulation, Cluster cluster)
         }
         catch (BrokerException refused) when (refused.Code is ErrorCode.OffsetOutOfRange or ErrorCode.CorruptMessage)
         {
-            if (refused.Code == ErrorCode.OffsetOutOfRange && next < DeletedBelow)
+            var mayBeStale = mayAskFormerLeader && consumer.Position(Partition)?.Value == from;
+            if (refused.Code == ErrorCode.OffsetOutOfRange && (next < DeletedBelow || mayBeStale))
                 return false;
             simulation.ReportViolation(
                 $"{Topic} cannot be read at offset {consumer.Position(Partition)}: {refused.Message}"
@@ -320,6 +323,21 @@ internal sealed class ArchiveWorkload(Simulation simulation, Cluster cluster)
 
         Check(next, Math.Max(next, isLast ? long.MaxValue : end), value: null);
         return true;
+    }
+
+    /// <summary>Whether a leader that has not noticed its successor ends before this offset.</summary>
+    /// <remarks>
+    /// It returns OFFSET_OUT_OF_RANGE, as in Kafka. A consumer that has read nothing yet knows no later leader epoch,
+    /// so it cannot tell that this error is stale.
+    /// </remarks>
+    private bool FormerLeaderLacks(long offset)
+    {
+        var replicas = cluster.Nodes.Select(node => node.Server?.Partitions.Find(Partition)).ToList();
+        return replicas.Exists(former =>
+            former is { IsLeader: true, Log: { } log }
+            && log.LogEndOffset.Value < offset
+            && replicas.Exists(other => other?.LeaderEpoch > former.LeaderEpoch)
+        );
     }
 
     /// <summary>
