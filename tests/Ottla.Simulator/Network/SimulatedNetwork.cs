@@ -31,6 +31,8 @@ internal sealed class SimulatedNetwork(Simulation simulation)
 
     public Simulation Simulation => simulation;
 
+    public bool HasLatePackets { get; set; } = true;
+
     public int NextPort() => _nextPort++;
 
     /// <summary>Cuts the link in one direction.</summary>
@@ -79,7 +81,7 @@ internal sealed class SimulatedNetwork(Simulation simulation)
     public void Transmit(string from, string to, Action arrive)
     {
         var latency =
-            simulation.Random.Next(LateOneOf) == 0
+            HasLatePackets && simulation.Random.Next(LateOneOf) == 0
                 ? simulation.Between(LatencyTicksMax, LateTicksMax)
                 : simulation.Between(LatencyTicksMin, LatencyTicksMax);
         if (_extraLatencies.Count > 0)

@@ -94,8 +94,18 @@ internal sealed class SickBrokers(Cluster cluster, string topic, Func<Task<bool>
 
     private Task Slow(ClusterNode node) => _checker.ExpectDemotion(node, SlowWrites(node));
 
-    private Task SlowAll(ClusterNode node) =>
-        _checker.ExpectNothing(Task.WhenAll(cluster.Nodes.Select(each => SlowWrites(each))));
+    /// <summary>
+    /// At the end, every follower is rated as sick. A few late packets would keep one so while the others recover,
+    /// which justifies its demotion, so the recovery has none.
+    /// </summary>
+    private async Task SlowAll(ClusterNode node)
+    {
+        var slowWrites = Task.WhenAll(cluster.Nodes.Select(each => SlowWrites(each)));
+        await _checker.ExpectNothing(slowWrites).ConfigureAwait(false);
+        cluster.Network.HasLatePackets = false;
+        await _checker.ExpectNothing(cluster.Delay(LongFaultMs)).ConfigureAwait(false);
+        cluster.Network.HasLatePackets = true;
+    }
 
     private Task Relapse(ClusterNode node)
     {
