@@ -139,13 +139,24 @@ public sealed class SeedTests
         Assert.Equal(3, run.Runs.Count());
     }
 
-    /// <summary>In the last seed, all brokers recover from slow disks at once.</summary>
+    /// <summary>
+    /// In the added seeds, all brokers recover from slow disks at once, and a leader is cut off after only one of its
+    /// followers has fetched a record.
+    /// </summary>
     [Fact, Long]
     public async Task Only_sick_brokers_are_demoted_and_nothing_is_lost()
     {
-        var run = await SimulatorProgram.Run("--seeds", "2..10", "--also", "701252544", "--seconds", "20", "--health");
+        var run = await SimulatorProgram.Run(
+            "--seeds",
+            "2..10",
+            "--also",
+            "701252544,701252686",
+            "--seconds",
+            "20",
+            "--health"
+        );
         Assert.True(run.ExitCode == 0, run.Output);
-        Assert.Equal(10, run.Runs.Count());
+        Assert.Equal(11, run.Runs.Count());
     }
 
     [Theory, Long]

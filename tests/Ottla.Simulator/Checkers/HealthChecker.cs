@@ -10,28 +10,30 @@ internal sealed class HealthChecker(Cluster cluster, string topic)
 {
     private const int IntervalMs = 100;
 
-    public async Task ExpectDemotion(ClusterNode sick, Task fault)
+    /// <param name="isCutOff">Whether no fetch reaches the sick node, so that it may exclude any follower.</param>
+    public async Task ExpectDemotion(ClusterNode sick, Task fault, bool isCutOff = false)
     {
-        await Watch(fault, sick, [sick]).ConfigureAwait(false);
+        await Watch(fault, sick, [sick], cutOff: isCutOff ? sick : null).ConfigureAwait(false);
         if (Partitions().Any(partition => partition.Isr.Contains(sick.Id)))
             cluster.ReportViolation($"{sick.Host} is sick, but is still in an ISR");
     }
 
     /// <param name="slowFollowers">The nodes that a leader may drop from its own ISRs.</param>
     public Task ExpectNothing(Task fault, params ClusterNode[] slowFollowers) =>
-        Watch(fault, sick: null, slowFollowers);
+        Watch(fault, sick: null, slowFollowers, cutOff: null);
 
-    private async Task Watch(Task fault, ClusterNode? sick, ClusterNode[] slowFollowers)
+    private async Task Watch(Task fault, ClusterNode? sick, ClusterNode[] slowFollowers, ClusterNode? cutOff)
     {
         var leaders = Leaders();
         while (!fault.IsCompleted)
         {
             await cluster.Delay(IntervalMs).ConfigureAwait(false);
-            foreach (var health in cluster.Nodes.Select(node => node.Server!.Health.ReplicaHealth))
+            foreach (var leader in cluster.Nodes)
             {
+                var health = leader.Server!.Health.ReplicaHealth;
                 var demoted = health.Demotions.InEffect.Where(demotion => demotion.Broker.Value != sick?.Id);
                 var excluded = health.Exclusions.Where(exclusion =>
-                    !slowFollowers.Any(node => node.Id == exclusion.Group.Broker)
+                    leader != cutOff && !slowFollowers.Any(node => node.Id == exclusion.Group.Broker)
                 );
                 foreach (
                     var alert in demoted

@@ -67,7 +67,7 @@ internal sealed class SickBrokers(Cluster cluster, string topic, Func<Task<bool>
     {
         foreach (var other in cluster.Others(node))
             cluster.Network.Cut(other.Host, node.Host);
-        await _checker.ExpectDemotion(node, cluster.Delay(FaultMs)).ConfigureAwait(false);
+        await _checker.ExpectDemotion(node, cluster.Delay(FaultMs), isCutOff: true).ConfigureAwait(false);
         cluster.Network.HealAll();
     }
 
