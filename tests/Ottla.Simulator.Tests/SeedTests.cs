@@ -140,8 +140,8 @@ public sealed class SeedTests
     }
 
     /// <summary>
-    /// In the added seeds, all brokers recover from slow disks at once, and a leader is cut off after only one of its
-    /// followers has fetched a record.
+    /// In seed 701252544, all brokers recover from slow disks at once. In 701252686, a leader is cut off after only one
+    /// of its followers has fetched a record.
     /// </summary>
     [Fact, Long]
     public async Task Only_sick_brokers_are_demoted_and_nothing_is_lost()

@@ -325,7 +325,7 @@ internal sealed class ArchiveWorkload(Simulation simulation, Cluster cluster)
         return true;
     }
 
-    /// <summary>Whether a leader that has not noticed its successor ends before this offset.</summary>
+    /// <summary>Whether a deposed leader still acts as the leader, and its log ends before this offset.</summary>
     /// <remarks>
     /// It returns OFFSET_OUT_OF_RANGE, as in Kafka. A consumer that has read nothing yet knows no later leader epoch,
     /// so it cannot tell that this error is stale.

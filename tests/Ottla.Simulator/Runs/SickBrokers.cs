@@ -95,8 +95,8 @@ internal sealed class SickBrokers(Cluster cluster, string topic, Func<Task<bool>
     private Task Slow(ClusterNode node) => _checker.ExpectDemotion(node, SlowWrites(node));
 
     /// <summary>
-    /// At the end, every follower is rated as sick. A few late packets would keep one so while the others recover,
-    /// which justifies its demotion, so the recovery has none.
+    /// When the slow writes end, every follower is rated as sick. No packet is late during the recovery, because a few
+    /// late packets would keep one follower sick longer than the others, and its leader would demote it.
     /// </summary>
     private async Task SlowAll(ClusterNode node)
     {
