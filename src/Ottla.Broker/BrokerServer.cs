@@ -140,12 +140,10 @@ public sealed partial class BrokerServer : IAsyncDisposable
         LogConnectionLimits(log, settings, host, connectionsMax);
         _requestMemory = new RequestMemory(
             ConnectionLimits.RequestBytesMax(settings.Network, host.Memory),
+            directories.Memory,
             host.Time,
             log
-        )
-        {
-            Budget = host.Memory,
-        };
+        );
         var limits = ConnectionLimits.Of(settings.Network, _requestMemory, host.Memory);
         LogIfLimitedByHeap(log, settings, host, limits);
         var reserve = new ConnectionReserve(host.Memory);
@@ -249,7 +247,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
         return new ConnectionAdmission(
             () => _dynamicSettings.Current.Network,
             connectionsMax,
-            _host.Memory.ConnectionBytes,
+            _directories.Memory,
             GetInterNodeListenerNames(_settings.Node),
             perHostLimits,
             _broker?.Quotas,

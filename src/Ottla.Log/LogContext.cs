@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Ottla.Configuration.Limits;
 using Ottla.Log.Handles;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Capacity;
 using Ottla.Runtime.Files;
 using Ottla.Runtime.Metering;
 
@@ -55,6 +56,13 @@ public sealed record LogContext(
     /// if there is no limit.
     /// </summary>
     public StateLimit? ProducerLimit { get; init; }
+
+    /// <summary>The node's memory, on which lookups and the cleaner draw.</summary>
+    public MemoryLedger Memory
+    {
+        get => LazyInitializer.EnsureInitialized(ref field, () => MemoryLedger.CreateUnlimited(Time));
+        init;
+    }
 
     /// <summary>The capacity of each directory's <see cref="Directories.LogDirectory.TimeLookupSlots"/>.</summary>
     public int TimeLookupsMax { get; init; } = int.MaxValue;

@@ -4,9 +4,9 @@ namespace Ottla.Runtime;
 /// The share of the heap that each large buffer, cache or table may take, whatever its config allows.
 /// </summary>
 /// <remarks>
-/// Kafka's default sizes assume a heap of 1 GiB, and would make a node in a small container run out of memory. The
-/// shares add up to more than the heap, because the largest buffers are short-lived and are rarely in use at the same
-/// time. `docs/reference/limits.md` lists them.
+/// Kafka's default sizes assume a heap of 1 GiB, and would make a node in a small container run out of memory. A share
+/// keeps one kind from crowding out the others. The shares add up to more than the heap, so the
+/// <see cref="Capacity.MemoryLedger"/> bounds their sum. `docs/reference/limits.md` lists them.
 /// </remarks>
 /// <param name="HeapBytes">The most that the heap can hold.</param>
 public readonly record struct MemoryBudget(long HeapBytes)
@@ -15,6 +15,17 @@ public readonly record struct MemoryBudget(long HeapBytes)
     private const long ProgramBytes = 36 << 20;
 
     public static readonly MemoryBudget Unlimited = new(long.MaxValue);
+
+    /// <summary>
+    /// The budget of all buffers and state. The rest is for garbage, spare buffers, and the growth of ordinary traffic.
+    /// </summary>
+    public long SharedBytes => HeapBytes / 3 * 2;
+
+    /// <summary>Beyond this use, even a connection is refused.</summary>
+    public long LastingBytes => HeapBytes / 8 * 7;
+
+    /// <summary>What a kind of buffer may take while the budget is used up, so that its work continues.</summary>
+    public long GuaranteedBytes => HeapBytes / 32;
 
     /// <summary>The key tables of all log cleaner threads. A smaller table means more passes.</summary>
     public long CleanerKeyBytes => HeapBytes / 4;

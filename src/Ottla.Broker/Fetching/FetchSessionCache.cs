@@ -3,6 +3,7 @@ using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 using Ottla.Runtime;
+using Ottla.Runtime.Capacity;
 
 namespace Ottla.Broker.Fetching;
 
@@ -44,8 +45,16 @@ internal sealed class FetchSessionCache(int slots, TimeProvider time, Random ran
     private long _evictions;
     private int _partitionCount;
 
-    /// <summary>The memory of all sessions beyond which a consumer's session is neither created nor enlarged.</summary>
-    public long BytesMax { get; init; } = long.MaxValue;
+    /// <summary>Without memory, a consumer's session is neither created nor enlarged. Null sets no limit.</summary>
+    public MemoryLedger? Memory
+    {
+        get;
+        init
+        {
+            field = value;
+            value?.Count(() => (long)PartitionCount * BytesPerPartition);
+        }
+    }
 
     public int SessionCount
     {
@@ -146,7 +155,13 @@ internal sealed class FetchSessionCache(int slots, TimeProvider time, Random ran
         return addedCount;
     }
 
-    private bool HasMemoryFor(int partitions) => ((long)PartitionCount + partitions) * BytesPerPartition <= BytesMax;
+    private bool HasMemoryFor(int partitions)
+    {
+        var totalBytes = ((long)PartitionCount + partitions) * BytesPerPartition;
+        if (Memory is null || totalBytes <= Memory.Budget.GuaranteedBytes)
+            return true;
+        return totalBytes <= Memory.Budget.FetchSessionBytes && Memory.HasRoomFor((long)partitions * BytesPerPartition);
+    }
 
     /// <summary>
     /// Records the time of this fetch, and returns the partitions to read: those that may have changed, or all of them

@@ -7,6 +7,7 @@ using Ottla.Configuration.Limits;
 using Ottla.Coordination.Shards;
 using Ottla.Protocol.Extensions;
 using Ottla.Protocol.Messages;
+using Ottla.Runtime.Capacity;
 
 namespace Ottla.Broker.Handlers;
 
@@ -17,6 +18,7 @@ internal sealed class BrokerStatusSource(
     PublishedMetadata cluster,
     DynamicSettings settings,
     StateLimits limits,
+    MemoryShortages shortages,
     NodeHealth health,
     NodeClocks clocks,
     ScrubService scrub,
@@ -60,6 +62,7 @@ internal sealed class BrokerStatusSource(
         status.WrongClock = clocks.Lead;
         status.SlowestLookup = health.SlowestLookup;
         status.Limits = [.. limits.All.Where(limit => limit.IsNearLimit).Select(limit => limit.Usage())];
+        status.MemoryShortages = shortages.FindRecent();
         status.CappedLimits = [.. limits.All.Select(limit => limit.Cap).OfType<BrokerStatus.CappedLimit>()];
         status.TombstoneWaits = [.. BlockedTombstoneRemovals.ByBroker(image, settings.Current.Config)];
         status.FailedLoads = [.. findLoadFailures().Take(FailedLoadsMax).Select(ToStatus)];

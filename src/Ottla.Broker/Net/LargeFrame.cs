@@ -1,3 +1,4 @@
+using Ottla.Protocol.Extensions;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Capacity;
 using Ottla.Runtime.Network;
@@ -46,6 +47,9 @@ internal sealed class LargeFrame : IUploader, IDisposable
     /// <summary>The memory of the current buffer, unless that is in the overflow.</summary>
     private ByteSemaphore.Lease? _lease;
     private IDisposable? _overflowLease;
+
+    /// <summary>Goes with the oversize slot.</summary>
+    private IDisposable? _loan;
 
     /// <summary>The largest frame that this client has sent completely. See <see cref="IsTrusted"/>.</summary>
     private int _largestFrameBytes;
@@ -123,7 +127,7 @@ internal sealed class LargeFrame : IUploader, IDisposable
 
         _isUploading = false;
         var lease = IsOversize
-            ? await WaitUnlessPassing(_memory.OversizeSlot, amount: 1).ConfigureAwait(false)
+            ? await WaitForOversizeSlot().ConfigureAwait(false)
             : await WaitUnlessPassing(_memory.Reservations, RequestBuffers.SizeFor(_length)).ConfigureAwait(false);
         MoveToNewBuffer(_length, lease, Buffer);
         StartUpload();
@@ -148,6 +152,8 @@ internal sealed class LargeFrame : IUploader, IDisposable
         ReturnBuffer();
         _overflowLease?.Dispose();
         _overflowLease = null;
+        _loan?.Dispose();
+        _loan = null;
     }
 
     public void Dispose()
@@ -171,6 +177,15 @@ internal sealed class LargeFrame : IUploader, IDisposable
 
         MoveToNewBuffer(bytes, lease, received);
         return true;
+    }
+
+    private async ValueTask<ByteSemaphore.Lease?> WaitForOversizeSlot()
+    {
+        if (await WaitUnlessPassing(_memory.OversizeSlot, amount: 1).ConfigureAwait(false) is not { } slot)
+            return null;
+
+        _loan = await _memory.Ledger.Borrow(_length, MemoryUse.LargeRequests, default).ConfigureAwait(false);
+        return slot;
     }
 
     /// <summary>Returns null if the frame has got its whole length in the overflow instead.</summary>

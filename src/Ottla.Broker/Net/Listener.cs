@@ -162,7 +162,7 @@ internal sealed partial class Listener : IDisposable
                 return 0;
             return Security?.Tls is null
                 ? ConnectionMemory.PlaintextBytes
-                : ConnectionMemory.TlsBytesIn(_limits.Memory.Budget);
+                : ConnectionMemory.TlsBytesIn(_limits.Memory.Ledger.Budget);
         }
     }
 

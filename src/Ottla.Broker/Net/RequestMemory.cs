@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using Ottla.Runtime;
 using Ottla.Runtime.Capacity;
 
 namespace Ottla.Broker.Net;
@@ -13,44 +12,42 @@ namespace Ottla.Broker.Net;
 /// waits, and its socket buffer fills, which applies back pressure.
 /// </para>
 /// <para>
-/// Requests cannot deadlock. One that holds a reservation, the oversize slot or a part of the overflow never waits
-/// again, and any other request can get one of these. Memory stays below the limit, plus a quarter of it for the
-/// overflow, plus one `socket.request.max.bytes` for the oversize slot.
+/// Requests cannot deadlock. One that holds a reservation or a part of the overflow never waits again, the holder of
+/// the oversize slot waits only for the <see cref="Ledger"/>, and any other request can get one of these. Memory stays
+/// below the limit, plus a quarter of it for the overflow, plus one `socket.request.max.bytes` for the oversize slot.
 /// </para>
 /// <para>Requests that wait for records or replicas hold no memory, because they release their buffers first.</para>
 /// </remarks>
 internal sealed class RequestMemory : IDisposable
 {
-    private readonly ILogger _log;
-
-    public RequestMemory(long bytesMax, TimeProvider time, ILogger log)
+    public RequestMemory(long bytesMax, MemoryLedger ledger, TimeProvider time, ILogger log)
     {
         BytesMax = bytesMax;
+        Ledger = ledger;
         Time = time;
-        _log = log;
 
         // With a tiny limit, one request must still fit.
         ShareBytes = Math.Max(bytesMax / 4, LargeFrame.InitialBufferBytes);
         var halfBytes = Math.Max(bytesMax / 2, ShareBytes);
-        GrowingBuffers = new ByteSemaphore(halfBytes);
-        Reservations = new ByteSemaphore(halfBytes);
+        GrowingBuffers = ledger.CreateShare(halfBytes);
+        Reservations = ledger.CreateShare(halfBytes);
         Overflow = new FairShare<OverflowHolder>(bytesMax / 4);
         Buffers = new RequestBuffers(bytesMax, time);
         Uploads = new UploadMonitor(FindAwaitedMemory, bytesMax, time, log);
+        CopiedRecords = ledger.CreateShare(ledger.Budget.AllCopiedRecordBytes);
+        TlsBuffers = ledger.CreateShare(ledger.Budget.TlsBufferBytes);
+        UnreadResponses = new UnreadResponses(ledger, time, log);
     }
 
-    /// <summary>The node's other memory limits. This class only carries them to the connections.</summary>
-    public MemoryBudget Budget { get; init; } = MemoryBudget.Unlimited;
+    public MemoryLedger Ledger { get; }
 
     /// <summary>For the records that are copied into responses. It is not part of the limit on requests.</summary>
-    public ByteSemaphore CopiedRecords =>
-        LazyInitializer.EnsureInitialized(ref field, () => new(Budget.AllCopiedRecordBytes));
+    public ByteSemaphore CopiedRecords { get; }
 
     /// <summary>For the large buffers of TLS connections. It is not part of the limit on requests.</summary>
-    public ByteSemaphore TlsBuffers => LazyInitializer.EnsureInitialized(ref field, () => new(Budget.TlsBufferBytes));
+    public ByteSemaphore TlsBuffers { get; }
 
-    public UnreadResponses UnreadResponses =>
-        LazyInitializer.EnsureInitialized(ref field, () => new(Budget.UnreadResponseBytes, Time, _log));
+    public UnreadResponses UnreadResponses { get; }
 
     /// <summary>The limit on the total bytes of large requests.</summary>
     public long BytesMax { get; }

@@ -56,7 +56,7 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
         field ??= new MessageWriter
         {
             OnError = OnErrorEncoded,
-            CopiesRecordsUpTo = memory.Budget.CopiedRecordBytes,
+            CopiesRecordsUpTo = memory.Ledger.Budget.CopiedRecordBytes,
             MayGrowTo = _copyAllowance.TryGrowTo,
         };
 

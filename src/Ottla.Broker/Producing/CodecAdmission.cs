@@ -32,7 +32,7 @@ internal sealed class CodecAdmission(CodecSlots slots, PartitionFinder finder, T
     public ValueTask<ByteSemaphore.Lease> ReserveRecompressedBytes(long bytes, ProduceCall call) =>
         slots.RecompressedBytes.TryTake(bytes) is { } lease
             ? new(lease)
-            : slots.RecompressedBytes.Take(bytes, CancellationOf(call.Request, call.Context));
+            : slots.TakeRecompressedBytes(bytes, CancellationOf(call.Request, call.Context));
 
     /// <inheritdoc cref="BatchAdmission.Admit"/>
     public ValueTask<AdmittedBatch?> Admit(

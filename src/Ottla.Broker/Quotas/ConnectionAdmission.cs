@@ -1,5 +1,6 @@
 using Ottla.Configuration.Settings;
 using Ottla.Log;
+using Ottla.Protocol.Extensions;
 using Ottla.Runtime.Capacity;
 
 namespace Ottla.Broker.Quotas;
@@ -30,7 +31,7 @@ internal readonly record struct Admission(string? Refusal, int DelayMs)
 /// </remarks>
 /// <param name="limits">Returns the current settings.</param>
 /// <param name="connectionsByFileLimit">The number of connections that the open file limit allows.</param>
-/// <param name="bytesMax">The memory for all connections.</param>
+/// <param name="memory">The node's memory, in which the connections count.</param>
 /// <param name="interNodeListeners">The listeners that only other nodes use.</param>
 /// <param name="hosts">The per-address connection limits.</param>
 /// <param name="quotas">The per-address connection rate quotas.</param>
@@ -38,7 +39,7 @@ internal readonly record struct Admission(string? Refusal, int DelayMs)
 internal sealed class ConnectionAdmission(
     Func<NetworkSettings> limits,
     int connectionsByFileLimit,
-    long bytesMax,
+    MemoryLedger memory,
     IReadOnlyCollection<string> interNodeListeners,
     HostLimits hosts,
     ClientQuotas? quotas,
@@ -70,7 +71,8 @@ internal sealed class ConnectionAdmission(
     public FairShare<string> ConnectionSharesByUser =>
         LazyInitializer.EnsureInitialized(ref field, () => new(SharedBytes));
 
-    private long SharedBytes => Math.Min(bytesMax, (long)connectionsByFileLimit * ConnectionMemory.TlsBytes);
+    private long SharedBytes =>
+        Math.Min(memory.Budget.ConnectionBytes, (long)connectionsByFileLimit * ConnectionMemory.TlsBytes);
 
     /// <summary>
     /// A connection counts with its memory or with its part of the open file limit, whichever is more.
@@ -106,11 +108,9 @@ internal sealed class ConnectionAdmission(
                 );
             if (!replacesAnother && GetReasonIfFull(settings, listenerLimits, listener, isInterNode) is { } reason)
                 return new Admission(reason, DelayMs: 0) { IsNodeFull = true };
-            if (!replacesAnother && bytes > 0 && _usedBytes + bytes > bytesMax)
+            if (!replacesAnother && bytes > 0 && GetReasonIfNoMemory(bytes) is { } lack)
             {
-                var lack =
-                    $"{_connectionCount} connections are open, and fill their {bytesMax >> 20} MiB, a third of the heap. "
-                    + "Give the node more memory";
+                memory.Shortages.Record(MemoryUse.Connections);
                 return new Admission(lack, DelayMs: 0) { IsNodeFull = true, LacksMemory = true };
             }
 
@@ -128,6 +128,7 @@ internal sealed class ConnectionAdmission(
             _connectionsByListener[listener] = _connectionsByListener.GetValueOrDefault(listener) + 1;
             _connectionCount++;
             _usedBytes += bytes;
+            memory.AddHeldBytes(bytes);
             // Exceeding the creation rate of the node or listener only delays the connection.
             const string wholeNode = "";
             var nodeDelayMs = isInterNode
@@ -145,6 +146,7 @@ internal sealed class ConnectionAdmission(
         {
             _connectionCount--;
             _usedBytes -= bytes;
+            memory.AddHeldBytes(-bytes);
             _connectionsByListener[listener]--;
             var remaining = _connectionsByHost[host] - 1;
             if (remaining == 0)
@@ -152,6 +154,17 @@ internal sealed class ConnectionAdmission(
             else
                 _connectionsByHost[host] = remaining;
         }
+    }
+
+    private string? GetReasonIfNoMemory(int bytes)
+    {
+        const string Remedy = "Give the node more memory";
+        var bytesMax = memory.Budget.ConnectionBytes;
+        if (_usedBytes + bytes > bytesMax)
+            return $"{_connectionCount} connections are open, and fill their {bytesMax >> 20} MiB, a third of the heap. {Remedy}";
+        if (!memory.HasRoomForConnection(bytes))
+            return $"partitions, groups, buffers and {_connectionCount} connections fill the heap of {memory.Budget.HeapBytes >> 20} MiB. {Remedy}";
+        return null;
     }
 
     /// <summary>Returns the reason to refuse a connection if the node or listener is full, otherwise null.</summary>

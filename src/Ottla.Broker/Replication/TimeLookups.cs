@@ -1,5 +1,6 @@
 using Ottla.Log;
 using Ottla.Protocol.Batches;
+using Ottla.Protocol.Extensions;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Capacity;
 
@@ -7,7 +8,7 @@ namespace Ottla.Broker.Replication;
 
 /// <summary>
 /// Finds a record by time in a partition, in remote storage too. A lookup in a local log waits only for other lookups
-/// in the same directory.
+/// in the same directory, and for memory.
 /// </summary>
 internal static class TimeLookups
 {
@@ -27,6 +28,7 @@ internal static class TimeLookups
     )
     {
         ByteSemaphore.Lease? slot = null;
+        IDisposable? memory = null;
         try
         {
             if (log.Settings.IsTiered && partition.Remote is { } remote)
@@ -35,8 +37,13 @@ internal static class TimeLookups
                 return await remote.FindByTime(log, timestampMs, remoteTimeoutMs, cancellation).ConfigureAwait(false);
             }
 
-            if (partition.Hosted?.Directory.TimeLookupSlots is { } slots)
-                slot = await slots.Take(1, CancellationToken.None).ConfigureAwait(false);
+            if (partition.Hosted?.Directory is { } directory)
+            {
+                slot = await directory.TimeLookupSlots.Take(1, CancellationToken.None).ConfigureAwait(false);
+                memory = await directory
+                    .Context.Memory.Borrow(BytesMaxOf(log), MemoryUse.TimeLookups, CancellationToken.None)
+                    .ConfigureAwait(false);
+            }
 
             // The partition may have been deleted during the wait.
             if (partition.Log != log)
@@ -57,7 +64,11 @@ internal static class TimeLookups
         }
         finally
         {
+            memory?.Dispose();
             slot?.Release();
         }
     }
+
+    /// <summary>The buffer of a decompressed batch doubles, and the previous one exists until it is copied.</summary>
+    private static long BytesMaxOf(PartitionLog log) => log.Settings.DecompressedBytesMax * 3L / 2;
 }

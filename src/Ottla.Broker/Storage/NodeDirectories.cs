@@ -13,6 +13,7 @@ using Ottla.Metadata.Raft.Voters;
 using Ottla.Metadata.Service;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
+using Ottla.Runtime.Capacity;
 using Ottla.Runtime.Files;
 using Ottla.Runtime.Metering;
 
@@ -44,6 +45,8 @@ internal sealed class NodeDirectories : IDisposable
     /// directories and the state that clients add.
     /// </summary>
     public required StateLimits Limits { get; init; }
+
+    public required MemoryLedger Memory { get; init; }
 
     public DynamicLimits DynamicLimitsOf(BrokerSettings settings) =>
         new(Limits, settings.Config, settings.Node.IsBroker);
@@ -176,15 +179,20 @@ internal sealed class NodeDirectories : IDisposable
             host.Time,
             host.Logs.CreateLogger(nameof(StateLimits))
         );
+        var memory = new MemoryLedger(host.Memory, host.Time, host.Logs.CreateLogger(nameof(MemoryLedger)));
+        foreach (var limit in limits.All)
+            memory.Count(() => limit.UsedBytes);
         var context = new LogContext(host.Files, host.Time, cache, logger, new FileDeletions(host.Files, host.Time))
         {
             ProducerLimit = limits[StateKind.ProducerIds],
             ProducerIdleMs = node.Limits.ProducerIdleMs,
+            Memory = memory,
             TimeLookupsMax = host.Memory.TimeLookups,
         };
         return new NodeDirectories(locks, properties, paths, context)
         {
             Limits = limits,
+            Memory = memory,
             MetadataDirectoryId = properties.GetOrPlanMetadataDirectoryId(host.Random),
         };
     }

@@ -59,6 +59,8 @@ internal sealed class PushedMetrics : IMetricSource
         ];
     }
 
+    public long UsedBytes => Volatile.Read(ref _storedCharacters) * sizeof(char);
+
     public IReadOnlyList<Metric> Metrics { get; }
 
     private int ClientCount

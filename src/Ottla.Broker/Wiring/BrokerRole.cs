@@ -88,6 +88,7 @@ internal sealed class BrokerRole
             node.PublishedMetadata,
             node.DynamicSettings,
             node.Limits,
+            node.Memory.Shortages,
             node.ClusterMember.Health,
             node.ClusterMember.Clocks,
             scrub,

@@ -8,6 +8,7 @@ using Ottla.Configuration.Settings;
 using Ottla.Metadata.Service;
 using Ottla.Network.Links;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Capacity;
 
 namespace Ottla.Broker.Wiring;
 
@@ -39,6 +40,8 @@ internal sealed record NodeParts(
     public BrokerEpoch OwnBrokerEpoch() => ClusterMember.Membership?.Epoch ?? BrokerEpoch.None;
 
     public StateLimits Limits => Directories.Limits;
+
+    public MemoryLedger Memory => Directories.Memory;
 
     public ILogger Logger(string name) => Host.Logs.CreateLogger(name);
 

@@ -2,6 +2,8 @@ using Ottla.Configuration.Limits;
 using Ottla.Configuration.Settings;
 using Ottla.Diagnosis.Findings;
 using Ottla.Diagnosis.Snapshots;
+using Ottla.Protocol.Extensions;
+using Ottla.Runtime.Capacity;
 
 namespace Ottla.Diagnosis.Rules;
 
@@ -24,7 +26,28 @@ internal static class LimitRules
             var state = $"applies a lower limit than configured: {LimitText.Of(cap)}";
             yield return LimitFinding(Severity.Warning, broker.Id, state);
         }
+
+        foreach (var shortage in broker.Status.MemoryShortages)
+            yield return ShortageFinding(broker.Id, shortage);
     }
+
+    private static Finding ShortageFinding(int broker, BrokerStatus.MemoryShortage shortage) =>
+        LimitFinding(Severity.Warning, broker, $"is short of memory for {shortage.Use.Describe()}") with
+        {
+            Effect = EffectOf(shortage.Use),
+            Cause = $"The last of {shortage.Count:N0} such shortages was {Phrases.Duration(shortage.AgeMs)} ago.",
+            Remedy =
+                "Give the broker more memory, or look for a slow disk or a slow peer that holds it. "
+                + "This warning ends ten minutes after the last shortage.",
+        };
+
+    private static string EffectOf(MemoryUse use) =>
+        use switch
+        {
+            MemoryUse.Connections => "The broker refuses new clients.",
+            MemoryUse.UnreadResponses => "The broker disconnects clients, which then retry.",
+            _ => $"Some have waited {MemoryShortages.NotableWait.TotalSeconds} s or more.",
+        };
 
     private static Finding LimitFinding(Severity severity, int broker, string state) =>
         new(severity, "broker-limit", $"broker {broker} {state}")

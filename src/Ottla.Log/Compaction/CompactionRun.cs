@@ -95,7 +95,7 @@ internal sealed class CompactionRun : IDisposable
             _settingsAtStart.DeleteRetentionMs
         );
         _lastRecordsOfProducers = LastRecords.Of(_log.Producers.StateOrNull);
-        _map = new OffsetMap(limits.DedupeBytes, limits.LoadFactor, hash);
+        _map = new OffsetMap(limits.DedupeBytes, limits.LoadFactor, hash, _log.Context.Memory);
         _mapBuilder = new OffsetMapBuilder(_log, _segments, _range, _map, limits.BufferBytes);
     }
 
@@ -197,6 +197,7 @@ internal sealed class CompactionRun : IDisposable
     public void Dispose()
     {
         _log.Integrity.SegmentListStore?.EndReplacement();
+        _map.Dispose();
         _mapBuilder?.Dispose();
         _filter?.Dispose();
         if (_groupCleaner is not { } group)

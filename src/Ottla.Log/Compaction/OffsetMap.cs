@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Ottla.Runtime.Capacity;
 
 namespace Ottla.Log.Compaction;
 
@@ -9,7 +10,7 @@ namespace Ottla.Log.Compaction;
 /// memory limit also holds during a resize. When the map is full, the compaction proceeds with the keys that it has,
 /// and the next one handles the rest.
 /// </remarks>
-internal sealed class OffsetMap
+internal sealed class OffsetMap : IDisposable
 {
     /// <summary>The size of a hash and an offset.</summary>
     private const int SlotBytes = 24;
@@ -21,9 +22,11 @@ internal sealed class OffsetMap
     private const int InitialSlotsMin = 1 << 10;
 
     private readonly KeyHash _hash;
+    private readonly MemoryLedger _memory;
     private readonly double _loadFactor;
     private readonly int _slotsMax;
     private Slot[] _slots;
+    private long _countedBytes;
 
     /// <summary>How many keys the current table can hold at the load factor.</summary>
     private int _countMax;
@@ -37,11 +40,13 @@ internal sealed class OffsetMap
     /// <param name="bytesMax">The memory limit, including both tables during a resize.</param>
     /// <param name="loadFactor">The fraction of slots that may be used.</param>
     /// <param name="hash">Hashes the record keys.</param>
-    public OffsetMap(long bytesMax, double loadFactor, KeyHash hash)
+    /// <param name="memory">Counts the table until the map is disposed.</param>
+    public OffsetMap(long bytesMax, double loadFactor, KeyHash hash, MemoryLedger memory)
     {
         const double loadFactorMin = 0.1,
             loadFactorMax = 0.95;
         _hash = hash;
+        _memory = memory;
         _loadFactor = double.IsNaN(loadFactor) ? loadFactorMax : Math.Clamp(loadFactor, loadFactorMin, loadFactorMax);
 
         // The largest table gets two thirds of the memory, because one of half its size exists during the last resize.
@@ -50,6 +55,7 @@ internal sealed class OffsetMap
         _doublingsLeft = int.Log2(_slotsMax / InitialSlotsMin);
         _slots = new Slot[_slotsMax >> _doublingsLeft];
         _countMax = CountMax(_slots.Length);
+        CountInLedger(Bytes);
     }
 
     /// <summary>The number of keys.</summary>
@@ -86,6 +92,8 @@ internal sealed class OffsetMap
     /// <summary>Returns the key's latest offset, or -1 if the key is not in the map.</summary>
     public long GetLatestOffset(ReadOnlySpan<byte> key) => FindSlot(_slots, _hash.Of(key)).OffsetPlusOne - 1;
 
+    public void Dispose() => CountInLedger(0);
+
     /// <summary>
     /// Returns the slot with this hash, or the empty slot for it. The table always has an empty slot.
     /// </summary>
@@ -105,16 +113,32 @@ internal sealed class OffsetMap
 
     private int CountMax(int slots) => Math.Min((int)(slots * _loadFactor), slots - 1);
 
-    /// <summary>False if the heap has no room for the larger table: the map then counts as full.</summary>
-    private bool TryGrow()
+    private void CountInLedger(long bytes)
     {
-        Slot[] larger;
+        _memory.AddHeldBytes(bytes - _countedBytes);
+        _countedBytes = bytes;
+    }
+
+    private Slot[]? TryAllocate(int slots)
+    {
+        var bytes = (long)slots * SlotBytes;
+        if (bytes > _memory.Budget.GuaranteedBytes && !_memory.HasRoomFor(bytes))
+            return null;
         try
         {
-            _doublingsLeft--;
-            larger = new Slot[_slotsMax >> _doublingsLeft];
+            return new Slot[slots];
         }
         catch (OutOfMemoryException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>False if the node has no room for the larger table: the map then counts as full.</summary>
+    private bool TryGrow()
+    {
+        _doublingsLeft--;
+        if (TryAllocate(_slotsMax >> _doublingsLeft) is not { } larger)
         {
             _doublingsLeft = 0;
             return false;
@@ -128,6 +152,7 @@ internal sealed class OffsetMap
 
         _slots = larger;
         _countMax = CountMax(larger.Length);
+        CountInLedger(Bytes);
         return true;
     }
 

@@ -3,7 +3,6 @@ using System.Runtime.CompilerServices;
 using Ottla.Network.Links;
 using Ottla.Protocol.Wire;
 using Ottla.Runtime.Awaiting;
-using Ottla.Runtime.Capacity;
 using Ottla.Runtime.Network;
 
 namespace Ottla.Network.Connections;
@@ -72,21 +71,21 @@ internal sealed class ResponseFrameReader(
     public void Dispose() => _closed?.Cancel();
 
     /// <summary>Other buffers can fill the heap for a moment, so a large response is then requested again.</summary>
-    private ResponseFrame Allocate(int length, ByteSemaphore.Lease? lease)
+    private ResponseFrame Allocate(int length, IDisposable? lease)
     {
         try
         {
             return new ResponseFrame(length, bufferPool, lease);
         }
-        catch (OutOfMemoryException) when (lease is { } unused)
+        catch (OutOfMemoryException) when (lease is not null)
         {
-            unused.Release();
+            lease.Dispose();
             throw new IOException($"this node's heap has no room for a response of {length:N0} bytes at the moment");
         }
     }
 
     [AsyncMethodBuilder(typeof(PooledValueTaskBuilder<>))]
-    private async ValueTask<ByteSemaphore.Lease?> Reserve(int length)
+    private async ValueTask<IDisposable?> Reserve(int length)
     {
         try
         {

@@ -1,5 +1,3 @@
-using Ottla.Runtime.Capacity;
-
 namespace Ottla.Network.Links;
 
 /// <summary>Bounds the responses that several connections hold together. Thread-safe.</summary>
@@ -7,5 +5,5 @@ public interface IResponseMemory
 {
     /// <summary>Waits until a response may be received. Returns null if it is small enough to need no lease.</summary>
     /// <exception cref="IOException">The response can never fit.</exception>
-    ValueTask<ByteSemaphore.Lease?> Reserve(int bytes, CancellationToken cancellation);
+    ValueTask<IDisposable?> Reserve(int bytes, CancellationToken cancellation);
 }

@@ -1,5 +1,4 @@
 using Ottla.Protocol.Primitives;
-using Ottla.Runtime.Capacity;
 
 namespace Ottla.Network.Links;
 
@@ -10,8 +9,7 @@ namespace Ottla.Network.Links;
 /// earlier response did, or <see cref="ResponseBufferPool.InitialBytes"/>. A frame with a lease allocates its length at
 /// once instead, and leaves no spare buffer behind.
 /// </remarks>
-internal sealed class ResponseFrame(int length, ResponseBufferPool memory, ByteSemaphore.Lease? lease = null)
-    : IDisposable
+internal sealed class ResponseFrame(int length, ResponseBufferPool memory, IDisposable? lease = null) : IDisposable
 {
     /// <summary>
     /// A full buffer grows by this factor, so that a 1 MiB fetch response needs only two resizes from the initial 32
@@ -74,7 +72,7 @@ internal sealed class ResponseFrame(int length, ResponseBufferPool memory, ByteS
     private void RemoveLeaseHolder()
     {
         if (Interlocked.Decrement(ref _leaseHolders) == 0)
-            lease!.Value.Release();
+            lease!.Dispose();
     }
 
     private sealed class Retention(ResponseFrame frame) : IDisposable

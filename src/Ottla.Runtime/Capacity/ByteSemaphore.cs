@@ -20,6 +20,18 @@ public sealed class ByteSemaphore(long capacity)
 
     public bool HasWaiters => _hasWaiters;
 
+    /// <summary>It takes no lock, so it can miss bytes that are just being lent or released.</summary>
+    public long LentBytes
+    {
+        get
+        {
+            var lent = Capacity - Volatile.Read(ref _freeBytes);
+            foreach (var credit in _credits.Stripes)
+                lent -= credit?.Value ?? 0;
+            return Math.Max(0, lent);
+        }
+    }
+
     private long Capacity { get; } = capacity;
 
     /// <summary>Returns null if too few bytes are free, or if others wait.</summary>

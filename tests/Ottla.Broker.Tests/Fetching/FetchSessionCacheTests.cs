@@ -166,7 +166,7 @@ public sealed class FetchSessionCacheTests
         {
             var sessions = new FetchSessionCache(lacksMemory ? int.MaxValue : sessionCount, _time, new Random(1))
             {
-                BytesMax = lacksMemory ? sessionCount * FetchSessionCache.BytesPerPartition : long.MaxValue,
+                Memory = lacksMemory ? Ledgers.OfHeap(16L * sessionCount * FetchSessionCache.BytesPerPartition) : null,
             };
             var clients = 0;
             int[] ids = [.. Enumerable.Range(0, sessionCount).Select(_ => Open())];
@@ -229,7 +229,7 @@ public sealed class FetchSessionCacheTests
     {
         var sessions = new FetchSessionCache(100, _time, new Random(1))
         {
-            BytesMax = 4 * FetchSessionCache.BytesPerPartition,
+            Memory = Ledgers.OfHeap(16 * 4 * FetchSessionCache.BytesPerPartition),
         };
         Assert.NotEqual(0, Plan(Request(0, 0, 0, 1, 2)).SessionId);
         Assert.Equal((ErrorCode.None, 0), Plan(Request(0, 0, 0, 1)));

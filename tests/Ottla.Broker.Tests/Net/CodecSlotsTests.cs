@@ -1,6 +1,5 @@
 using Ottla.Broker.Producing;
 using Ottla.Protocol.Batches;
-using Ottla.Runtime;
 using Ottla.TestSupport.Nodes;
 
 namespace Ottla.Broker.Tests.Net;
@@ -18,7 +17,7 @@ public sealed class CodecSlotsTests
         int atOnce
     )
     {
-        var slots = new CodecSlots(new MemoryBudget((long)heapMiB << 20), processors: 4);
+        var slots = new CodecSlots(Ledgers.OfHeap((long)heapMiB << 20), TimeProvider.System, processors: 4);
 
         var taken = Enumerable.Range(0, 10).Select(_ => slots.Take(workingMiB << 20, default).AsTask()).ToList();
 

@@ -6,5 +6,5 @@ namespace Ottla.Broker.Tests.Net;
 internal static class Memory
 {
     public static RequestMemory Of(long bytesMax, TimeProvider? time = null) =>
-        new(bytesMax, time ?? TimeProvider.System, NullLogger.Instance);
+        new(bytesMax, Ledgers.Unlimited(), time ?? TimeProvider.System, NullLogger.Instance);
 }

@@ -68,15 +68,12 @@ public sealed class ResponseBufferTests
     {
         const int partitions = 100;
         const int batchBytes = 15_000;
-        using var memory = new RequestMemory(1, TimeProvider.System, NullLogger.Instance)
-        {
-            Budget = new(HeapBytes: 256 << 20),
-        };
+        using var memory = new RequestMemory(1, Ledgers.OfHeap(256 << 20), TimeProvider.System, NullLogger.Instance);
         List<ResponseBuffer> unread = [];
         var copiedBytes = Enumerable.Range(0, 40).Select(_ => AddResponseAndCountCopiedBytes()).ToList();
         Assert.InRange(copiedBytes[0], 1 << 20, 2 << 20);
         Assert.Equal(0, copiedBytes[^1]);
-        Assert.InRange(copiedBytes.Sum(), 1, memory.Budget.AllCopiedRecordBytes + (40 * CopyAllowance.OwnBytes));
+        Assert.InRange(copiedBytes.Sum(), 1, memory.Ledger.Budget.AllCopiedRecordBytes + (40 * CopyAllowance.OwnBytes));
 
         unread.ForEach(buffer => buffer.Dispose());
         Assert.Equal(copiedBytes[0], AddResponseAndCountCopiedBytes());
@@ -117,10 +114,7 @@ public sealed class ResponseBufferTests
     [InlineData(true, 0)]
     public void Unread_responses_beyond_their_share_close_the_connections_of_clients_only(bool servesNodes, int closed)
     {
-        using var memory = new RequestMemory(1, new ManualTime(), NullLogger.Instance)
-        {
-            Budget = new(HeapBytes: 8 << 20),
-        };
+        using var memory = new RequestMemory(1, Ledgers.OfHeap(8 << 20), new ManualTime(), NullLogger.Instance);
         var streams = Enumerable.Range(0, 4).Select(_ => new ScriptedStream { NeverReads = true }).ToList();
 
         foreach (var stream in streams)

@@ -1,4 +1,6 @@
 using Ottla.Broker.Net;
+using Ottla.Protocol.Extensions;
+using Ottla.Runtime.Capacity;
 using Ottla.TestSupport.Clients;
 
 namespace Ottla.Broker.Tests.Net;
@@ -7,9 +9,14 @@ public sealed class UnreadResponsesTests : IDisposable
 {
     private readonly ManualTime _time = new();
     private readonly RecordedLogs _log = new();
+    private readonly MemoryLedger _memory;
     private readonly UnreadResponses _unread;
 
-    public UnreadResponsesTests() => _unread = new(bytesMax: 100, _time, _log);
+    public UnreadResponsesTests()
+    {
+        _memory = Ledgers.OfHeap(400, _time);
+        _unread = new(_memory, _time, _log);
+    }
 
     public void Dispose() => _log.Dispose();
 
@@ -26,6 +33,17 @@ public sealed class UnreadResponsesTests : IDisposable
 
         Assert.Equal((false, true, false), (slow.IsClosed, stopped.IsClosed, next.IsClosed));
         Assert.Contains("responses that clients have not read", _log.Text);
+    }
+
+    [Fact]
+    public void Responses_keep_a_small_part_when_other_buffers_have_used_up_the_budget()
+    {
+        _memory.AddHeldBytes(_memory.Budget.SharedBytes);
+
+        Assert.NotNull(_unread.AddOrClose(new ScriptedStream(), 6));
+        Assert.NotNull(_unread.AddOrClose(new ScriptedStream(), 6));
+        Assert.Null(_unread.AddOrClose(new ScriptedStream(), 6));
+        Assert.Equal(MemoryUse.UnreadResponses, Assert.Single(_memory.Shortages.FindRecent()).Use);
     }
 
     [Fact]

@@ -137,7 +137,7 @@ public sealed class SecuredNodeTests
     [Fact]
     public async Task A_user_who_holds_all_request_memory_does_not_make_another_wait()
     {
-        using var memory = new RequestMemory(1 << 20, TimeProvider.System, NullLogger.Instance);
+        using var memory = new RequestMemory(1 << 20, Ledgers.Unlimited(), TimeProvider.System, NullLogger.Instance);
         Assert.NotNull(memory.GrowingBuffers.TryTake(1 << 19));
         byte[] frame = [0, 0, 0x80, 0, .. new byte[0x8000]];
         var held = Enumerable.Range(0, 50).Select(_ => Read("alice")).ToList();

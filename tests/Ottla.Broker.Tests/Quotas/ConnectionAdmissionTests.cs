@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Ottla.Broker.Quotas;
 using Ottla.Log;
 using Ottla.Metadata.Image;
+using Ottla.Runtime.Capacity;
 using Ottla.Runtime.Network;
 using Ottla.TestSupport.Nodes;
 
@@ -13,12 +14,12 @@ public sealed class ConnectionAdmissionTests
 
     private readonly ManualTime _time = new();
     private readonly FakeResolver _resolver = new();
-    private long _bytesMax = long.MaxValue;
+    private MemoryLedger _memory = Ledgers.Unlimited();
 
     [Fact]
     public void Connections_of_clients_are_limited_by_their_memory()
     {
-        _bytesMax = ConnectionMemory.TlsBytes + Bytes;
+        _memory = Ledgers.OfHeap(3 * (ConnectionMemory.TlsBytes + Bytes));
         var admission = CreateAdmission();
         Assert.Null(admission.Admit("SSL", "a", ConnectionMemory.TlsBytes).Refusal);
         Assert.Contains("a third of the heap", admission.Admit("SSL", "a", ConnectionMemory.TlsBytes).Refusal);
@@ -140,7 +141,7 @@ public sealed class ConnectionAdmissionTests
         return new ConnectionAdmission(
             () => network,
             1_000,
-            _bytesMax,
+            _memory,
             ["NODES"],
             Hosts(_resolver, _time),
             quotas,

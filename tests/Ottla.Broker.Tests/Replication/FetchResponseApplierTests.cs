@@ -175,7 +175,7 @@ public sealed class FetchResponseApplierTests : IFetchLoop
             Self = new BrokerId(2),
             SelfEpoch = () => new BrokerEpoch(102),
             Limits = new(),
-            Memory = new(_budget, _time, NullLogger.Instance),
+            Memory = new(Ledgers.OfHeap(_budget.HeapBytes, _time), _time),
             RequestTimeoutMs = 30_000,
             LinkOptions = null!,
             Platform = new(null!, _time, new Random(1), fault => throw fault),

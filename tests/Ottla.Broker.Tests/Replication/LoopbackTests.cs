@@ -15,7 +15,6 @@ using Ottla.Network;
 using Ottla.Network.Links;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
-using Ottla.Runtime;
 using Ottla.Runtime.Capacity;
 using Ottla.Runtime.Files;
 using Ottla.Runtime.Loops;
@@ -199,13 +198,13 @@ public sealed class LoopbackTests : IAsyncLifetime
     public async Task Only_a_large_batch_waits_for_the_memory_that_fetchers_share()
     {
         PublishState(leader: 1, epoch: 0);
-        var otherResponse = (await _nodes[2].Memory.Reserve(HeapBytes / 4, CancellationToken.None))!.Value;
+        var otherResponse = (await _nodes[2].Memory.Reserve(HeapBytes / 4, CancellationToken.None))!;
         Assert.Equal(ErrorCode.None, await Append(1, new string('x', 100_000)).WaitAsync(TestWait.Timeout));
 
         var large = Append(1, new string('x', 900_000));
         await TestWait.Until(() => PoolOf(_nodes[2].Memory).HasWaiters);
         Assert.Equal(1, _nodes[2].Partition.Log!.LogEndOffset.Value);
-        otherResponse.Release();
+        otherResponse.Dispose();
 
         Assert.Equal(ErrorCode.None, await large.WaitAsync(TestWait.Timeout));
         Assert.Equal(ErrorCode.None, await Append(1, new string('x', 900_000)).WaitAsync(TestWait.Timeout));
@@ -279,7 +278,7 @@ public sealed class LoopbackTests : IAsyncLifetime
                 Self = new BrokerId(id),
                 SelfEpoch = () => new BrokerEpoch(100 + id),
                 Limits = test._limits,
-                Memory = new(new MemoryBudget(HeapBytes), TimeProvider.System, FetcherLog),
+                Memory = new(Ledgers.OfHeap(HeapBytes, log: FetcherLog), TimeProvider.System),
                 RequestTimeoutMs = 30_000,
                 LinkOptions = new LinkOptions
                 {
@@ -328,7 +327,7 @@ public sealed class LoopbackTests : IAsyncLifetime
             _stopping = new CancellationTokenSource();
             var limits = new ConnectionLimits(
                 100 << 20,
-                new RequestMemory(36 << 20, TimeProvider.System, NullLogger.Instance),
+                new RequestMemory(36 << 20, Ledgers.Unlimited(), TimeProvider.System, NullLogger.Instance),
                 TimeSpan.FromMinutes(10)
             );
             _listener = new Listener(
@@ -339,7 +338,7 @@ public sealed class LoopbackTests : IAsyncLifetime
                 new ConnectionAdmission(
                     () => TestNode.Settings().Network,
                     1_000,
-                    long.MaxValue,
+                    Ledgers.Unlimited(),
                     [],
                     ConnectionAdmissionTests.Hosts(_test._transport),
                     null,

@@ -55,6 +55,7 @@ public sealed class PartitionsTests : IAsyncDisposable
         _fetcherContext = FetcherContext.Of(
             settings,
             host,
+            Ledgers.Unlimited(),
             new(host.Transport, time, host.Random, host.Fault),
             () => new(101),
             new(unlimited, unlimited),

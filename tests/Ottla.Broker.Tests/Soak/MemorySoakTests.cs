@@ -49,7 +49,7 @@ public sealed class MemorySoakTests(ITestOutputHelper output)
             loads.Disconnect();
         }
 
-        output.WriteLine($"A full heap has refused {cluster.Output.AsSpan().Count("heap has no room")} requests.");
+        Assert.False(cluster.Output.Contains("heap has no room", StringComparison.Ordinal), cluster.Output);
         Assert.False(cluster.Output.Contains("Internal error", StringComparison.Ordinal), cluster.Output);
     }
 

@@ -69,6 +69,21 @@ public sealed class DemotionCauseTests(SharedNode node) : IClassFixture<SharedNo
     }
 
     [Fact]
+    public async Task Doctor_names_what_has_lacked_memory()
+    {
+        var shortage = new BrokerStatus.MemoryShortage
+        {
+            Use = MemoryUse.UnreadResponses,
+            Count = 3,
+            AgeMs = 5_000,
+        };
+
+        var output = await Doctor(new() { MemoryShortages = [shortage] });
+
+        Assert.Contains("is short of memory for responses that clients have not read", output);
+    }
+
+    [Fact]
     public async Task Doctor_shows_the_faults_of_the_previous_release_and_names_what_it_cannot_check()
     {
         var output = await Doctor(Demotion(broker: 1, FaultCause.Silence), isPreviousRelease: true);

@@ -31,7 +31,7 @@ public sealed class CleanerComponentTests
     [Fact]
     public void The_map_knows_the_latest_offset_of_every_key_however_often_it_grew()
     {
-        var map = new OffsetMap(8 << 20, 0.9, Hash);
+        using var map = new OffsetMap(8 << 20, 0.9, Hash, Ledgers.Unlimited());
         for (var i = 0; i < 150_000; i++)
             Assert.True(map.TryPut(Key(i % 100_000), i));
         Assert.Equal(100_000, map.Count);
@@ -42,11 +42,27 @@ public sealed class CleanerComponentTests
     }
 
     [Fact]
+    public void A_map_stops_growing_when_other_buffers_have_used_up_the_budget()
+    {
+        var memory = Ledgers.OfHeap(48 << 20);
+        memory.AddHeldBytes(30 << 20);
+
+        using (var map = new OffsetMap(12 << 20, 0.9, Hash, memory))
+        {
+            for (var i = 0; map.TryPut(Key(i), i); i++)
+                Assert.InRange(map.Bytes, 1, 2 << 20);
+            Assert.False(memory.HasRoomFor(2 << 20));
+        }
+
+        Assert.True(memory.HasRoomFor(2 << 20));
+    }
+
+    [Fact]
     public void A_map_that_doubles_stays_within_its_bytes()
     {
         const int bytesMax = 2_000_003,
             headerBytes = 64;
-        var map = new OffsetMap(bytesMax, 0.9, Hash);
+        using var map = new OffsetMap(bytesMax, 0.9, Hash, Ledgers.Unlimited());
         long table = 0;
         for (var isTaken = true; isTaken; )
         {
@@ -65,7 +81,7 @@ public sealed class CleanerComponentTests
     [Fact]
     public void A_full_map_rejects_new_keys_but_updates_existing_ones()
     {
-        var map = new OffsetMap(100_000, 0.5, Hash);
+        using var map = new OffsetMap(100_000, 0.5, Hash, Ledgers.Unlimited());
         var count = 0;
         while (map.TryPut(Key(count), count))
             count++;
@@ -81,7 +97,7 @@ public sealed class CleanerComponentTests
     [InlineData(double.MaxValue)]
     public void A_lookup_of_a_missing_key_terminates_with_any_load_factor(double loadFactor)
     {
-        var map = new OffsetMap(1, loadFactor, Hash);
+        using var map = new OffsetMap(1, loadFactor, Hash, Ledgers.Unlimited());
         for (var i = 0; map.TryPut(Key(i), i); i++)
         {
             // Fill the map.

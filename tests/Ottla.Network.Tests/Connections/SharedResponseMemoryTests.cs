@@ -54,8 +54,8 @@ public sealed class SharedResponseMemoryTests : IResponseMemory
         Assert.NotNull(_pool.TryTake(LargeBytes));
     }
 
-    async ValueTask<ByteSemaphore.Lease?> IResponseMemory.Reserve(int bytes, CancellationToken cancellation) =>
-        bytes < LargeBytes ? null : await _pool.Take(bytes, cancellation);
+    async ValueTask<IDisposable?> IResponseMemory.Reserve(int bytes, CancellationToken cancellation) =>
+        bytes < LargeBytes ? null : new Reservation(await _pool.Take(bytes, cancellation));
 
     private async Task<Connection> Open(int? announcedBytes)
     {
@@ -80,5 +80,10 @@ public sealed class SharedResponseMemoryTests : IResponseMemory
         };
         var platform = new NetworkPlatform(peer, TimeProvider.System, new Random(1));
         return (await Connection.Open(new("scripted", 1), options, platform, CancellationToken.None)).Connection!;
+    }
+
+    private sealed class Reservation(ByteSemaphore.Lease lease) : IDisposable
+    {
+        public void Dispose() => lease.Release();
     }
 }

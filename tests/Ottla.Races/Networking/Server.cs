@@ -1,5 +1,6 @@
 using Ottla.Broker.Net;
 using Ottla.Races.Scheduling;
+using Ottla.Runtime.Capacity;
 using Ottla.Runtime.Platform.Polling;
 
 namespace Ottla.Races.Networking;
@@ -11,7 +12,12 @@ internal sealed class Server(Endpoints endpoints) : IDisposable
 
     private readonly Poller _poller = new(threadsMin: Chance.Between(1, 2), threadsMax: 3);
     private readonly CancellationTokenSource _stopping = new();
-    private readonly RequestMemory _memory = new(MemoryBytes, Scheduler.Time, FailingLogger.Instance);
+    private readonly RequestMemory _memory = new(
+        MemoryBytes,
+        MemoryLedger.CreateUnlimited(Scheduler.Time),
+        Scheduler.Time,
+        FailingLogger.Instance
+    );
     private readonly List<(Connection Connection, Task Serving)> _connections = [];
 
     public Connection[] OpenConnections =>

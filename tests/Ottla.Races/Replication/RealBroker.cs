@@ -18,6 +18,7 @@ using Ottla.Log.Handles;
 using Ottla.Protocol.Primitives;
 using Ottla.Races.Scheduling;
 using Ottla.Runtime;
+using Ottla.Runtime.Capacity;
 using Ottla.Runtime.Files;
 using Ottla.Runtime.Platform;
 
@@ -71,7 +72,11 @@ internal sealed class RealBroker : IHostedTopics
             LeadershipProof = new(() => Task.FromResult(true), TimeProvider.System),
         };
         ListOffsets = new ListOffsets(finder, new LogSummaryReader(Directories.Threads));
-        var codecs = new CodecAdmission(new CodecSlots(MemoryBudget.Unlimited, processors: 2), finder, time);
+        var codecs = new CodecAdmission(
+            new CodecSlots(MemoryLedger.CreateUnlimited(time), time, processors: 2),
+            finder,
+            time
+        );
         Produce = new Produce(finder, transactionGate: null!, new AppendBackPressure(1 << 20, time), codecs, time)
         {
             ProducerLimit = new StateLimits(heapBytes: 1L << 40, _ => null, time, NullLogger.Instance)[

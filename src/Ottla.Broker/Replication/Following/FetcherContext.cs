@@ -5,6 +5,7 @@ using Ottla.Network;
 using Ottla.Network.Links;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime;
+using Ottla.Runtime.Capacity;
 
 namespace Ottla.Broker.Replication.Following;
 
@@ -40,6 +41,7 @@ internal sealed class FetcherContext
     public static FetcherContext Of(
         BrokerSettings settings,
         BrokerHost host,
+        MemoryLedger memory,
         NetworkPlatform platform,
         Func<BrokerEpoch> selfEpoch,
         ReplicationThrottles throttles,
@@ -57,7 +59,7 @@ internal sealed class FetcherContext
                 WaitMaxMs = settings.Replication.FetchWaitMaxMs,
                 BackoffMs = settings.Replication.FetchBackoffMs,
             },
-            Memory = new FetcherMemory(host.Memory, platform.Time, host.Logs.CreateLogger(nameof(ReplicaFetchers))),
+            Memory = new FetcherMemory(memory, platform.Time),
             RequestTimeoutMs = settings.Replication.SocketTimeoutMs,
             LinkOptions = new LinkOptions
             {

@@ -28,7 +28,7 @@ internal sealed class RecordsFeature(
         node.Host.Random
     )
     {
-        BytesMax = node.Host.Memory.FetchSessionBytes,
+        Memory = node.Memory,
     };
     private readonly ExpirationCounters _expirations = new();
 
@@ -87,7 +87,7 @@ internal sealed class RecordsFeature(
 
     private ProduceEndpoint CreateProduceEndpoint()
     {
-        var slots = new CodecSlots(node.Host.Memory, Environment.ProcessorCount);
+        var slots = new CodecSlots(node.Memory, node.Host.Time, Environment.ProcessorCount);
         var codecs = new CodecAdmission(slots, replication.Finder, node.Host.Time);
         var produce = new Produce(replication.Finder, transactions, _backPressure, codecs, node.Host.Time)
         {

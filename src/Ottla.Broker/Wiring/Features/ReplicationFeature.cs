@@ -75,6 +75,7 @@ internal sealed class ReplicationFeature : BrokerFeature
             FetcherContext.Of(
                 settings,
                 host,
+                node.Memory,
                 node.Security.ToBrokers,
                 node.OwnBrokerEpoch,
                 throttles,

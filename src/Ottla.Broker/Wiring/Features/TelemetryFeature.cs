@@ -16,6 +16,7 @@ internal sealed class TelemetryFeature : BrokerFeature
     public TelemetryFeature(NodeParts node)
     {
         _pushed = new PushedMetrics(node.Host.Time, node.Host.Memory.ClientMetricBytes);
+        node.Memory.Count(() => _pushed.UsedBytes);
         Telemetry = new ClientTelemetry(
             node.Settings.Requests.TelemetryMaxBytes,
             _pushed,

@@ -1,0 +1,28 @@
+namespace Ottla.Protocol.Extensions;
+
+/// <summary>What a node can lack memory for. The values are part of the wire format of BrokerStatus.</summary>
+public enum MemoryUse
+{
+    LargeRequests,
+    ReplicatedBatches,
+    TimeLookups,
+    Recompression,
+    UnreadResponses,
+    Connections,
+}
+
+public static class MemoryUses
+{
+    /// <summary>A plural noun for messages.</summary>
+    public static string Describe(this MemoryUse use) =>
+        use switch
+        {
+            MemoryUse.LargeRequests => "large requests",
+            MemoryUse.ReplicatedBatches => "large replicated batches",
+            MemoryUse.TimeLookups => "lookups by timestamp",
+            MemoryUse.Recompression => "batches that are validated or recompressed",
+            MemoryUse.UnreadResponses => "responses that clients have not read",
+            MemoryUse.Connections => "connections",
+            _ => "other buffers",
+        };
+}
