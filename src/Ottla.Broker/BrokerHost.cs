@@ -48,6 +48,9 @@ public sealed record BrokerHost(
     /// <summary>Whether metrics are exposed. Requests are timed only if they are.</summary>
     public bool IsMeasured { get; init; }
 
+    /// <summary>Whether a broker records its history, unless its settings turn that off.</summary>
+    public bool KeepsHistory { get; init; }
+
     /// <summary>Receives the node's startup progress and readiness.</summary>
     public NodeStatus Status { get; init; } = new();
 

@@ -37,6 +37,9 @@ public readonly record struct Caller(
     /// </summary>
     public bool ResumesInPollRound { get; init; }
 
+    /// <summary>Whether a commit without a member is not just one of a consumer's long series of such commits.</summary>
+    public bool MayBeReset { get; init; }
+
     /// <summary>Supplies objects that nothing uses once the request has its response, even if that is an error.</summary>
     public RequestArena? Arena { get; init; }
 }

@@ -24,7 +24,7 @@ internal static class ImportAccess
     public static AccessRule OfEnvelope() =>
         Rules.WholeRequest<EnvelopeRequest>(
             (request, context) =>
-                ActivityRequest.Envelope.Matches(request)
+                ActivityRequest.Envelope.Matches(request) || HistoryMessages.Envelope.Matches(request)
                     ? ErrorCode.None
                     : context.Check(RequiredOperation(request), ResourceType.Cluster)
         );

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Ottla.Broker.History;
 using Ottla.Configuration.Definitions;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Platform;
@@ -7,33 +8,44 @@ using Ottla.Security;
 namespace Ottla.Broker.Audit;
 
 /// <summary>
-/// Reports who has requested a change: each item to the audit log, and one line of text for the request to the node's
-/// log. Any thread.
+/// Reports who has requested a change: each item to the audit log and the history, and one line of text for the
+/// request to the node's log. Any thread.
 /// </summary>
 /// <remarks>
 /// If audit lines go to the node's log, they replace the text. The text leaves out refused changes, which a client
 /// can repeat without end.
 /// </remarks>
-internal sealed partial class ChangeLog(ILoggerFactory logs, AuditLog? audit)
+internal sealed partial class ChangeLog(ILoggerFactory logs, AuditLog? audit, Func<Offset> metadataEnd)
 {
     private const int ItemsMax = 50;
     private const int DetailCharsMax = 600;
 
     private readonly ILogger _log = logs.CreateLogger(LogSink.AdminRequestsCategory);
 
+    /// <summary>Null if the node keeps no history. Set before the first connection is accepted.</summary>
+    public HistoryRecorder? History { get; set; }
+
+    /// <summary>The end of the committed metadata. The caller reads it before a change.</summary>
+    public Offset MetadataEnd => metadataEnd();
+
     /// <summary>Whether the changes of an API are reported anywhere.</summary>
     public bool Covers(ApiKey api) => audit is not null || !IsRoutine(api);
 
     /// <param name="changes">The items of one request.</param>
-    public void Write(ApiKey api, IReadOnlyList<AuditEvent> changes)
+    public void Write(ApiKey api, IReadOnlyList<AuditEvent> changes, Offset metadataEndBefore)
     {
         foreach (var change in changes)
             audit?.Write(change);
-        if (audit is { HasOwnFile: false } || IsRoutine(api))
+        if (IsRoutine(api))
+            return;
+
+        var applied = changes.Where(change => MayBeApplied(change) && !IsPurgeOfStreams(change));
+        History?.Add(api, applied, new MetadataRange(metadataEndBefore, MetadataEnd));
+        if (audit is { HasOwnFile: false })
             return;
 
         var items = new ItemSummary(ItemsMax);
-        foreach (var change in changes.Where(change => MayBeApplied(change) && !IsPurgeOfStreams(change)))
+        foreach (var change in applied)
             items.Add(() => Describe(change));
         if (items.Count == 0)
             return;

@@ -29,10 +29,11 @@ internal sealed partial class TopicCreation
     )
     {
         const string operationName = "automatic CreateTopics";
+        var metadataEnd = Changes.MetadataEnd;
         // Mirrors and restores keep their state in reserved topic configs, which a group must not be able to set.
         if (requested.Configs.Find(config => StateConfigs.IsTopicState(config.Name)) is { } reservedConfig)
         {
-            AuditCreation(client?.ToAuditSource(), requested, ErrorCode.InvalidConfig);
+            AuditCreation(client?.ToAuditSource(), requested, ErrorCode.InvalidConfig, metadataEnd);
             var message = $"{reservedConfig.Name} is reserved for mirrors and restores.";
             return new()
             {
@@ -64,7 +65,7 @@ internal sealed partial class TopicCreation
                 CancellationToken.None
             )
             .ConfigureAwait(false);
-        AuditCreation(auditSource, topic, response.Topics[0].ErrorCode);
+        AuditCreation(auditSource, topic, response.Topics[0].ErrorCode, metadataEnd);
         return response.Topics[0];
     }
 

@@ -253,6 +253,7 @@ internal sealed partial class TopicCreation(
             if (IsCanceled() || cluster.Image.Topics.Find(topic) is not null)
                 return;
 
+            var metadataEnd = Changes.MetadataEnd;
             var (response, _) = await controller
                 .Send<CreateTopicsRequest, CreateTopicsResponse, CreateTopics>(
                     new CreateTopicsRequest { Topics = [spec] },
@@ -262,7 +263,7 @@ internal sealed partial class TopicCreation(
                     CancellationToken.None
                 )
                 .ConfigureAwait(false);
-            AuditCreation(auditSource, spec, response.Topics[0].ErrorCode);
+            AuditCreation(auditSource, spec, response.Topics[0].ErrorCode, metadataEnd);
             LogIfRejected(response.Topics[0], spec);
         }
         finally
@@ -311,7 +312,7 @@ internal sealed partial class TopicCreation(
         return false;
     }
 
-    private void AuditCreation(AuditSource? auditSource, CreateTopicsRequest.CreatableTopic topic, ErrorCode error)
+    private void AuditCreation(AuditSource? auditSource, CreateTopicsRequest.CreatableTopic topic, ErrorCode error, Offset metadataEndBefore)
     {
         if (auditSource is null || error == ErrorCode.TopicAlreadyExists)
             return;
@@ -337,7 +338,8 @@ internal sealed partial class TopicCreation(
                     AuditedEndpoint.OutcomeOf(error),
                     $"automatic {detail}"
                 ),
-            ]
+            ],
+            metadataEndBefore
         );
     }
 

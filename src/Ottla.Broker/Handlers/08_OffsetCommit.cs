@@ -1,3 +1,4 @@
+using Ottla.Broker.Access.Changes;
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Importing;
 using Ottla.Broker.Net;
@@ -13,9 +14,11 @@ namespace Ottla.Broker.Handlers;
 /// v5: no retention time in the request. v6: leader epochs. v7: static members (KIP-345). v8: flexible. v9: members of
 /// the consumer protocol (KIP-848). v10: topic IDs.
 /// </remarks>
-internal sealed class OffsetCommit(GroupCoordinator groups, PublishedMetadata cluster)
+internal sealed class OffsetCommit(GroupCoordinator groups, PublishedMetadata cluster, TimeProvider time)
     : IHandler<OffsetCommitRequest, OffsetCommitResponse>
 {
+    private readonly ResetDetector _resets = new(time);
+
     public static VersionRange Versions => new(2, 10);
 
     public ValueTask<OffsetCommitResponse?> Handle(OffsetCommitRequest request, RequestContext context)
@@ -31,6 +34,8 @@ internal sealed class OffsetCommit(GroupCoordinator groups, PublishedMetadata cl
         // without an epoch.
         if (!isFromMirror)
             LocalCommits.AddLeaderEpochs(request, cluster.Image);
-        return new(groups.CommitOffsets(request, context.ToCoordinatorCaller() with { ResumesInPollRound = true })!);
+        var mayBeReset = groups.Events.OnJump is not null && _resets.IsReset(context);
+        var caller = context.ToCoordinatorCaller() with { ResumesInPollRound = true, MayBeReset = mayBeReset };
+        return new(groups.CommitOffsets(request, caller)!);
     }
 }

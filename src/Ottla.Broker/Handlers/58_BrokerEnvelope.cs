@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Ottla.Broker.Cluster.Restarts;
+using Ottla.Broker.History;
 using Ottla.Broker.Importing;
 using Ottla.Broker.Net;
 using Ottla.Broker.Repairing;
@@ -19,7 +20,7 @@ namespace Ottla.Broker.Handlers;
 /// <summary>
 /// Envelope, key 58, version 0, on a broker listener: carries Ottla's own requests. These are imports of batches at
 /// their original offsets, cluster mirror commands, scrubs (checks of the logs for damage), queries for connected
-/// clients, the tickets of nodes that want to stop, and messages between schema registries.
+/// clients and for the history, the tickets of nodes that want to stop, and messages between schema registries.
 /// </summary>
 /// <remarks>
 /// Kafka's brokers do not serve this key, so ApiVersions does not list it, and any other content closes the connection.
@@ -31,6 +32,7 @@ internal sealed class BrokerEnvelope(
     ScrubService scrub,
     ClientRegistry clients,
     ActivityService activity,
+    HistoryService history,
     StopQueue stops
 ) : IHandler<EnvelopeRequest, EnvelopeResponse>
 {
@@ -46,6 +48,8 @@ internal sealed class BrokerEnvelope(
             return new() { ResponseData = await scrub.Serve(request.RequestData, context).ConfigureAwait(false) };
         if (ActivityRequest.Envelope.Matches(request))
             return new() { ResponseData = await activity.Serve(request.RequestData, context).ConfigureAwait(false) };
+        if (HistoryMessages.Envelope.Matches(request))
+            return new() { ResponseData = await history.Serve(request.RequestData, context).ConfigureAwait(false) };
         if (ClientReport.Envelope.Matches(request))
             return new() { ResponseData = await ListClients(request.RequestData, context).ConfigureAwait(false) };
         if (StopTicket.Envelope.Matches(request))

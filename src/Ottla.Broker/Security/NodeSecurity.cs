@@ -53,7 +53,7 @@ internal sealed partial class NodeSecurity : IDisposable
         };
         _variables = host.Variables;
         Audit = audit;
-        Changes = new ChangeLog(host.Logs, audit);
+        Changes = new ChangeLog(host.Logs, audit, () => CommittedImage().Provenance.EndOffset);
         _log = new SecurityLog(host.Logs, host.Time, Audit);
         Certificates = new CertificateWatcher(host.Time, _log.Authentication);
         TokenSecret = DelegationTokenSecret.Of(_config.Static);

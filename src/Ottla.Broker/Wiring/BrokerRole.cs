@@ -3,6 +3,7 @@ using Ottla.Broker.Access.Changes;
 using Ottla.Broker.Cluster;
 using Ottla.Broker.CoordinatorHosting;
 using Ottla.Broker.Handlers;
+using Ottla.Broker.History;
 using Ottla.Broker.Metrics.Exposition;
 using Ottla.Broker.Net;
 using Ottla.Broker.Quotas;
@@ -81,7 +82,10 @@ internal sealed class BrokerRole
         var shares = new ShareFeature(node, Replication, groups, Topics);
         var activity = Add(new ActivityFeature(node, Replication, groups, transactions, shares, Topics, Registry));
         Clients = activity.Clients;
-        Add(new ImportFeature(node, Replication, Registry, scrub, Clients, activity.Service));
+        var keepsHistory = node.Host.KeepsHistory && node.Settings.Node.History.RetentionMs > 0;
+        var recorder = keepsHistory ? Add(new HistoryFeature(node, Replication, groups, shares)).Recorder : null;
+        var history = new HistoryService(node.Settings.NodeId.Value, recorder);
+        Add(new ImportFeature(node, Replication, Registry, scrub, Clients, activity.Service, history));
         Add(shares);
         var coordinatorLoads = Add(new CoordinatorLoadFeature(groups, transactions, shares));
         configs.StatusSource = new BrokerStatusSource(

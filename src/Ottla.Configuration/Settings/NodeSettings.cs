@@ -73,6 +73,8 @@ public sealed record NodeSettings
 
     public MetricsSettings Metrics { get; init; } = new();
 
+    public HistorySettings History { get; init; } = new();
+
     public LimitSettings Limits { get; init; } = new();
 
     public ScrubSettings Scrub { get; init; } = ScrubSettings.Default;

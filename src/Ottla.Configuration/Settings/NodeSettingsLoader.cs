@@ -38,6 +38,7 @@ internal sealed class NodeSettingsLoader(EffectiveConfig config, ConfigDiagnosti
         var limits = LimitSettings.Load(config.Static, diagnostics);
         var scrub = ScrubSettings.Load(config.Static, diagnostics);
         var metrics = MetricsSettings.Load(config.Static, diagnostics);
+        var history = HistorySettings.Load(config.Static, isBroker, diagnostics);
         ValidateHealthAndCacheConfigs();
         DoctorSettings.Validate(config.Static, diagnostics);
         ConnectSettings.Validate(config.Static, isBroker, diagnostics);
@@ -69,6 +70,7 @@ internal sealed class NodeSettingsLoader(EffectiveConfig config, ConfigDiagnosti
             HttpUsesTls = http is not null && IsHttps(OwnConfig.HttpListenerName),
             NeedsHttpListener = http is not null && IsExplicitlySet(OwnConfig.HttpListenerName),
             Metrics = metrics,
+            History = history,
             Limits = limits,
             Scrub = scrub,
             Balancer = balancer,

@@ -187,6 +187,16 @@ public sealed record OwnConfig(string Name, string? Default, string Documentatio
             "The file to which audit lines are appended. By default they go to the node's log."
         ),
         new(
+            HistorySettings.RetentionName,
+            Text(new HistorySettings().RetentionMs),
+            "How far back a broker's history of changes and trends reaches. 0 turns it off."
+        ),
+        new(
+            HistorySettings.BytesMaxName,
+            Text(new HistorySettings().BytesMax),
+            "The most space that a broker's history takes in its metadata log directory."
+        ),
+        new(
             CrlName,
             null,
             "A file with certificate revocation lists in PEM or DER, for all TLS connections. It is reloaded when it changes."

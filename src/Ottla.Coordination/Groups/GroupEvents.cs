@@ -1,3 +1,5 @@
+using Ottla.Coordination.Offsets;
+
 namespace Ottla.Coordination.Groups;
 
 /// <summary>
@@ -12,6 +14,9 @@ public sealed class GroupEvents
     private long _consumerRebalances;
     private long _shareRebalances;
     private long _streamsRebalances;
+
+    /// <summary>Gets each jump once it is in the log. It runs on the loops of all shards, and must not block.</summary>
+    public Action<OffsetJump>? OnJump { get; set; }
 
     public long Commits => Volatile.Read(ref _commits);
 

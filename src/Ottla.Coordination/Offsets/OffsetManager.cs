@@ -151,8 +151,13 @@ public sealed partial class OffsetManager(GroupTable table, ClassicGroupManager 
         var error = validation.ValidatePartition?.Invoke(topic.Id, offset.Partition) ?? ErrorCode.None;
         if (error != ErrorCode.None)
             return error;
-        if (!TryReserveMemory(group, topic.Name, offset, decision))
+        var bytes = Store.BytesToReserveFor(group, topic.Name, offset.Partition, offset.Metadata ?? "", offset.Producer);
+        if (!TryReserveMemory(group, bytes, decision))
             return ErrorCode.InvalidCommitOffsetSize;
+
+        // A first commit always needs memory, so other commits save the lookup.
+        if (bytes > 0 || decision.Caller.MayBeReset)
+            ReportIfJump(group, topic, offset, decision);
         var key = decision.Arena.Take<OffsetCommitKey>();
         key.Group = group;
         key.Topic = topic.Name;
@@ -171,11 +176,30 @@ public sealed partial class OffsetManager(GroupTable table, ClassicGroupManager 
         return ErrorCode.None;
     }
 
-    /// <summary>Reserves memory for the offset. Returns false if the node's limit for offsets is reached.</summary>
-    private bool TryReserveMemory(string group, string topic, in OffsetToCommit offset, Decision decision)
+    private void ReportIfJump(string group, TopicInfo topic, in OffsetToCommit offset, Decision decision)
     {
-        var bytes = Store.BytesToReserveFor(group, topic, offset.Partition, offset.Metadata ?? "", offset.Producer);
+        if (table.Metrics.OnJump is not { } report || offset.Offset < 0)
+            return;
 
+        var previous = Store.Find(group, topic.Name, offset.Partition)?.Offset.Value;
+        var isFirst = previous is null or < 0;
+        if (!isFirst && (!decision.Caller.MayBeReset || previous == offset.Offset))
+            return;
+
+        var partition = new TopicPartition(topic.Name, offset.Partition);
+        var jump = new OffsetJump(group, partition, topic.Id, isFirst ? null : previous, offset.Offset, decision.Caller);
+        decision.WhenAppended(
+            (error, _) =>
+            {
+                if (error == ErrorCode.None)
+                    report(jump);
+            }
+        );
+    }
+
+    /// <summary>Reserves memory for an offset. Returns false if the node's limit for offsets is reached.</summary>
+    private bool TryReserveMemory(string group, long bytes, Decision decision)
+    {
         // Overwriting an offset usually needs no more memory, so existing consumers can commit even at the limit.
         if (bytes <= 0)
             return true;

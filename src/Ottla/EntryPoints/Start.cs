@@ -187,6 +187,7 @@ internal static class Start
             Variables = Variables.OfProcess(),
             Initial = arguments.Container?.Initial,
             IsMeasured = pushesMetrics || settings.Node.HttpListener is not null,
+            KeepsHistory = true,
         };
     }
 

@@ -90,6 +90,7 @@ internal sealed class AuditedEndpoint(Endpoint endpoint, ChangeAudit audit, Chan
     private async ValueTask<HandlerResult> RunAndAudit(Change[] changes, RequestContext context)
     {
         var source = context.ToAuditSource();
+        var metadataEnd = log.MetadataEnd;
         HandlerResult result = default;
         try
         {
@@ -98,17 +99,17 @@ internal sealed class AuditedEndpoint(Endpoint endpoint, ChangeAudit audit, Chan
         }
         finally
         {
-            WriteAuditLines(changes, source, result.Response);
+            log.Write(Key, ToAuditEvents(changes, source, result.Response), metadataEnd);
         }
     }
 
     /// <summary>
-    /// Matches each requested change with its results in the response by key, and logs the outcome. A top-level error
+    /// Matches each requested change with its results in the response by key, to get its outcome. A top-level error
     /// applies to all changes. Without a result, the outcome is unknown.
     /// A result can carry the actual change, such as an ACL that a filter deleted, which is then logged instead of the
     /// requested one.
     /// </summary>
-    private void WriteAuditLines(Change[] changes, AuditSource source, IMessage? response)
+    private List<AuditEvent> ToAuditEvents(Change[] changes, AuditSource source, IMessage? response)
     {
         var allResults = response is null ? [] : audit.ResultsOf(response);
         var resultsByKey = GroupResultsByKey(allResults, changes);
@@ -124,7 +125,7 @@ internal sealed class AuditedEndpoint(Endpoint endpoint, ChangeAudit audit, Chan
                 resultsOfChange.ForEach(result => Write(result.Actual ?? change, OutcomeOf(result.Error)));
         }
 
-        log.Write(Key, events);
+        return events;
 
         void Write(Change change, string outcome) =>
             events.Add(new(AuditKind.Change, source, Key.ToString(), change.Resource, outcome, change.Detail));

@@ -155,13 +155,16 @@ internal static class ClusterAudits
             }
         );
 
+    public static string NameOfMechanism(sbyte mechanism) =>
+        mechanism == ScramHash.Sha512.Code ? "SCRAM-SHA-512" : "SCRAM-SHA-256";
+
     private static Change AclChange(int index, AclRule acl, string prefix = "") =>
         new($"{acl.Type}:{acl.Name}", $"{prefix}{acl}", index);
 
     private static Change CredentialChange(string name, string operation, sbyte mechanism) =>
         new(
             $"User:{name}",
-            $"{operation} {(mechanism == ScramHash.Sha512.Code ? "SCRAM-SHA-512" : "SCRAM-SHA-256")}",
+            $"{operation} {NameOfMechanism(mechanism)}",
             name
         );
 }

@@ -15,6 +15,8 @@ namespace Ottla.Broker.Access.Changes;
 /// </remarks>
 internal static class ConfigAudits
 {
+    public const string Hidden = "[hidden]";
+
     public static ChangeAudit? Of(ApiKey key) =>
         key switch
         {
@@ -26,7 +28,17 @@ internal static class ConfigAudits
 
     /// <summary>NAME=VALUE. As in DescribeConfigs, the value of a password or of an unknown config is hidden.</summary>
     public static string FormatSetting(ConfigResourceType type, string name, string? value) =>
-        value is null ? name : $"{name}={(MayLogValue(type, name) ? value : "[hidden]")}";
+        value is null ? name : $"{name}={HideIfSecret(type, name, value)}";
+
+    public static string? HideIfSecret(ConfigResourceType type, string name, string? value) =>
+        value is null || MayLogValue(type, name) ? value : Hidden;
+
+    /// <summary>Whether a config holds the state of a feature, which changes by itself and can be large.</summary>
+    public static bool IsInternalState(ConfigResourceType type, string name) =>
+        name.StartsWith("ottla.", StringComparison.Ordinal) && !MayLogValue(type, name);
+
+    public static string FormatResource(ConfigResourceType type, string name) =>
+        $"{type}:{(name.Length == 0 ? "<default>" : Quote.Of(name))}";
 
     private static ChangeAudit AuditOfAlterConfigs() =>
         ChangeAudit.Of<AlterConfigsRequest, AlterConfigsResponse>(
@@ -107,18 +119,15 @@ internal static class ConfigAudits
     /// Formats a quota entity, such as <c>Quota:client-id=app,user=alice</c>. The parts are sorted, so that the request
     /// and the response yield the same key.
     /// </summary>
-    private static string FormatQuotaEntity(IEnumerable<(string Type, string? Name)> parts) =>
+    public static string FormatQuotaEntity(IEnumerable<(string Type, string? Name)> parts) =>
         "Quota:"
         + string.Join(
             ',',
             parts.Select(part => $"{part.Type}={part.Name ?? "<default>"}").Order(StringComparer.Ordinal)
         );
 
-    private static Change ResourceChange(sbyte type, string name, string detail)
-    {
-        var shownName = name.Length == 0 ? "<default>" : Quote.Of(name);
-        return new Change($"{(ConfigResourceType)type}:{shownName}", detail, Key: (type, name));
-    }
+    private static Change ResourceChange(sbyte type, string name, string detail) =>
+        new(FormatResource((ConfigResourceType)type, name), detail, Key: (type, name));
 
     private static bool MayLogValue(ConfigResourceType type, string name) =>
         type switch

@@ -18,7 +18,6 @@ internal sealed class GroupFeature : BrokerFeature
 {
     private readonly NodeParts _node;
     private readonly CoordinatorLeadership _leadership;
-    private readonly PartitionLookups _lookups;
 
     public GroupFeature(NodeParts node, ReplicationFeature replication, TopicFeature topics, MetadataBarrier barrier)
     {
@@ -41,7 +40,7 @@ internal sealed class GroupFeature : BrokerFeature
             StateLimits = node.Limits,
             CatchUpWithController = barrier.WaitUntilCurrent,
         };
-        _lookups = new(replication.Finder, node.PublishedMetadata, topics.LeaderLinks);
+        Lookups = new(replication.Finder, node.PublishedMetadata, topics.LeaderLinks);
         _leadership = replication.FollowLeadership(
             TopicNames.ConsumerOffsets,
             Coordinator.OnElected,
@@ -53,6 +52,8 @@ internal sealed class GroupFeature : BrokerFeature
 
     public ICoordinatorLog Log { get; }
 
+    public PartitionLookups Lookups { get; }
+
     public GroupSettings Settings { get; }
 
     public GroupProtocols Protocols { get; }
@@ -60,7 +61,7 @@ internal sealed class GroupFeature : BrokerFeature
     public override IEnumerable<Endpoint> Endpoints() =>
         [
             Serve.With<OffsetCommitRequest, OffsetCommitResponse, OffsetCommit>(
-                new(Coordinator, _node.PublishedMetadata)
+                new(Coordinator, _node.PublishedMetadata, _node.Host.Time)
             ),
             Serve.With<OffsetFetchRequest, OffsetFetchResponse, OffsetFetch>(new(Coordinator)),
             Serve.With<JoinGroupRequest, JoinGroupResponse, JoinGroup>(new(Coordinator)),
@@ -83,7 +84,7 @@ internal sealed class GroupFeature : BrokerFeature
         [
             new GroupMetrics(
                 Coordinator,
-                _lookups,
+                Lookups,
                 _node.PublishedMetadata,
                 _node.Settings.Node.Metrics,
                 _node.Host.Time

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Handlers;
+using Ottla.Broker.History;
 using Ottla.Broker.Importing;
 using Ottla.Broker.Metrics.Exposition;
 using Ottla.Broker.Monitoring;
@@ -37,7 +38,8 @@ internal sealed class ImportFeature(
     RegistryFeature registry,
     ScrubService scrub,
     ClientRegistry clients,
-    ActivityService activity
+    ActivityService activity,
+    HistoryService history
 ) : BrokerFeature
 {
     /// <summary>
@@ -66,6 +68,7 @@ internal sealed class ImportFeature(
                     scrub,
                     clients,
                     activity,
+                    history,
                     node.ClusterMember.StopQueue
                 )
             ),

@@ -116,6 +116,8 @@ internal sealed class ShareFeature : BrokerFeature
 
     public SharePartitions Partitions => _sharePartitions;
 
+    public ShareProgress Progress => _progress;
+
     public override IEnumerable<Endpoint> Endpoints()
     {
         var (groups, protocols, metadata) = (_groups.Coordinator, _groups.Protocols, _node.PublishedMetadata);
