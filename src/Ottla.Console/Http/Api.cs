@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Ottla.Client;
 using Ottla.Protocol.Primitives;
+using Ottla.RecordSets;
 using Ottla.Schemas.Remote;
 using Ottla.Security;
 
@@ -123,6 +124,7 @@ internal sealed partial class Api(bool isReadOnly, Action onChanged, ConsoleAudi
         fault switch
         {
             RefusedException refused => (refused.Status, refused.Message),
+            RecordSetException invalid => (StatusCodes.Status400BadRequest, invalid.Message),
             JsonException unreadable => (
                 StatusCodes.Status400BadRequest,
                 $"The request body is invalid: {unreadable.Message}"

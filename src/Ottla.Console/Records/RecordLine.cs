@@ -1,5 +1,7 @@
 using System.Text;
 using Ottla.Client.Consuming;
+using Ottla.RecordSets.Decoding;
+using Ottla.RecordSets.Files;
 
 namespace Ottla.Console.Records;
 
@@ -104,16 +106,6 @@ internal sealed record RecordLine
 
     public bool? IsDone { get; init; }
 
-    /// <summary>Returns null for a record that is neither aborted nor a marker.</summary>
-    public static string? TransactionMarkName(TransactionMark mark) =>
-        mark switch
-        {
-            TransactionMark.Aborted => "aborted",
-            TransactionMark.CommitMarker => "commit",
-            TransactionMark.AbortMarker => "abort",
-            _ => null,
-        };
-
     /// <summary>Returns the record with previews of its key, value and headers.</summary>
     public static RecordLine Of(DecodedRecord decoded, long sortTime) =>
         Of(decoded.ForDisplay) with
@@ -133,7 +125,7 @@ internal sealed record RecordLine
             Time = record.TimestampMs,
             Key = FieldText.Of(record.Key),
             Value = FieldText.Of(record.Value),
-            Transaction = TransactionMarkName(record.Transaction),
+            Transaction = RecordExportWriter.TransactionMarkName(record.Transaction),
             Headers =
                 record.Headers.Length == 0
                     ? null

@@ -1,6 +1,9 @@
 using Ottla.Client.Consuming;
 using Ottla.Console.Http;
 using Ottla.Protocol.Primitives;
+using Ottla.RecordSets.Decoding;
+using Ottla.RecordSets.Filters;
+using Ottla.RecordSets.Reading;
 using Ottla.Runtime.Text;
 
 namespace Ottla.Console.Records;
@@ -31,7 +34,6 @@ internal sealed class RecordSearch(
     TimeProvider time
 )
 {
-    private const int PollMs = 500;
     private const long NoSortTimeLimit = long.MaxValue;
 
     /// <summary>
@@ -54,9 +56,6 @@ internal sealed class RecordSearch(
     private long? _totalOffsets = range.Partitions.Values.Sum(partitionRange =>
         partitionRange.To.Value - partitionRange.From.Value
     );
-
-    /// <summary>The partitions that <see cref="FindOldest"/> need not read to the end of their range.</summary>
-    private readonly HashSet<TopicPartition> _partitionsFinishedEarly = [];
 
     // For the progress reports.
     private string? _topicRecreatedNotice;
@@ -108,9 +107,10 @@ internal sealed class RecordSearch(
                     if (isNewerThanAllKept)
                     {
                         // Sort keys only grow within a partition, so none of its later records can be among the oldest.
-                        _partitionsFinishedEarly.Add(new TopicPartition(record.Topic, record.Partition));
+                        return ScanStep.FinishPartition;
                     }
-                    else if (await DecodeIfMatching(record, cancellation).ConfigureAwait(false) is { } match)
+
+                    if (await DecodeIfMatching(record, cancellation).ConfigureAwait(false) is { } match)
                     {
                         EnqueueBounded(oldest, key, key, limit);
                         await writer.Write(match, key.Time).ConfigureAwait(false);
@@ -265,65 +265,41 @@ internal sealed class RecordSearch(
         CancellationToken cancellation
     )
     {
-        var remaining = ranges
-            .Where(partitionRange => isLive || partitionRange.Value.From < partitionRange.Value.To)
-            .ToDictionary();
-        if (remaining.Count > 0)
-            AssignAtStarts(remaining);
-        // The sum of all positions changes whenever any partition advances. -1 differs from every real sum.
-        var (lastProgressAt, lastPositionSum) = (time.GetTimestamp(), -1L);
+        var offsetRanges = ranges.Select(entry => new OffsetRange(entry.Key, entry.Value.From, entry.Value.To));
+        var reader = new RangeReader(consumer, offsetRanges, isLive, time);
+        var remaining = reader.Remaining;
         while (remaining.Count > 0)
         {
-            var records = await consumer.Poll(PollMs, cancellation).ConfigureAwait(false);
-            if (consumer.WasRecreated(remaining.Keys.First().Topic))
+            var records = await reader.Poll(cancellation).ConfigureAwait(false);
+            if (reader.RecreatedTopic is not null)
                 OnTopicRecreated(isLive);
 
+            // Taken before the records are written, because a slow browser is no stall of the cluster.
+            var stalledFor = isLive ? TimeSpan.Zero : reader.StalledFor;
             foreach (var record in records)
             {
-                if (!remaining.TryGetValue(new TopicPartition(record.Topic, record.Partition), out var partitionRange))
-                    continue;
-                if (!isLive && record.Offset >= partitionRange.To)
-                    continue;
                 _scannedRecords++;
                 var step = await handleRecord(record).ConfigureAwait(false);
                 if (step == ScanStep.Stop)
                     return;
+                if (step == ScanStep.FinishPartition)
+                    reader.Finish(new TopicPartition(record.Topic, record.Partition));
             }
 
             // If a fetch response was rejected for lack of memory, the consumer would keep retrying, so end the search.
             memoryGuard.ThrowIfResponseWasRejected();
 
-            // Detect the end by position, because transaction markers and gaps may follow the last record.
-            var positions = remaining.Keys.ToDictionary(
-                partition => partition,
-                partition => consumer.Position(partition)?.Value ?? 0
-            );
-            var positionSum = positions.Values.Sum();
-            if (positionSum != lastPositionSum)
-                lastProgressAt = time.GetTimestamp();
-            lastPositionSum = positionSum;
-            if (!isLive)
-                RemoveFinishedPartitions(remaining, positions);
-
             if (time.GetElapsedTime(_lastReportAt) < _progressInterval)
                 continue;
-            var stalledFor = isLive ? TimeSpan.Zero : time.GetElapsedTime(lastProgressAt);
             if (!writer.IsForDisplay && remaining.Count > 0 && stalledFor > _exportStallTimeout)
                 throw SearchResultWriter.IncompleteExport(
                     $"No Fetch response for {NameList.Of(remaining.Keys)}.",
                     "search and export one partition at a time"
                 );
-            await ReportProgress(stalled: stalledFor > _stallThreshold ? remaining.Keys : []).ConfigureAwait(false);
+            await ReportProgress(stalled: stalledFor > _stallThreshold ? [.. remaining.Keys] : [])
+                .ConfigureAwait(false);
         }
     }
-
-    private void AssignAtStarts(Dictionary<TopicPartition, (Offset From, Offset To)> remaining) =>
-        consumer.Assign(
-            remaining.ToDictionary(
-                partitionRange => partitionRange.Key,
-                partitionRange => (StartAt?)StartAt.At(partitionRange.Value.From)
-            )
-        );
 
     private void OnTopicRecreated(bool isLive)
     {
@@ -331,21 +307,6 @@ internal sealed class RecordSearch(
             throw new RefusedException("The topic was deleted and created again during the search. Search again.");
         _topicRecreatedNotice =
             "The topic was deleted and created again. The new topic is followed from its beginning.";
-    }
-
-    private void RemoveFinishedPartitions(
-        Dictionary<TopicPartition, (Offset From, Offset To)> remaining,
-        Dictionary<TopicPartition, long> positions
-    )
-    {
-        foreach (var (partition, position) in positions)
-        {
-            var isFinished = position >= remaining[partition].To.Value || _partitionsFinishedEarly.Contains(partition);
-            if (!isFinished)
-                continue;
-            remaining.Remove(partition);
-            consumer.Pause(partition, paused: true);
-        }
     }
 
     /// <summary>Decodes a record, and returns null if it does not match the filter.</summary>
@@ -390,6 +351,7 @@ internal sealed class RecordSearch(
     private enum ScanStep
     {
         Continue,
+        FinishPartition,
         Stop,
     }
 

@@ -9,6 +9,8 @@ using Ottla.Console.Http;
 using Ottla.Console.Subjects;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
+using Ottla.RecordSets.Decoding;
+using Ottla.RecordSets.Filters;
 using Ottla.Schemas.KafkaFormats;
 using Ottla.Schemas.Remote;
 using Ottla.Schemas.Text;
@@ -49,7 +51,11 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
         var limit = (int)Math.Clamp(request.QueryNumber("limit", 100), 1, SearchRange.ResultsMax);
         var filter = RecordFilter.Parse(request.Query["filter"].ToString());
         var form = await ReadForm(request, cancellation).ConfigureAwait(false);
-        var decoder = RecordDecoder.From(form, schemaRegistry.Client, formats: FieldFormats.Of(request));
+        var decoder = DecodingChoices.CreateDecoder(
+            form,
+            schemaRegistry.Client,
+            formats: DecodingChoices.ReadFormats(request)
+        );
         var committedMode = request.Query["committed"].ToString();
         var isolation = committedMode.Length > 0 ? IsolationLevel.ReadCommitted : IsolationLevel.ReadUncommitted;
         var range = await SearchRange.Resolve(cluster, request, isolation, cancellation).ConfigureAwait(false);
@@ -100,7 +106,7 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
             throw new RefusedException($"Topic {topic} does not exist.");
 
         var text = request.Query["key"].ToString();
-        var key = FieldFormats.Of(request).Key is { } format
+        var key = DecodingChoices.ReadFormats(request).Key is { } format
             ? format.Encode(text) ?? throw new RefusedException($"The key must be {format.Expected}.")
             : Encoding.UTF8.GetBytes(text);
         var positiveHash = (int)(Murmur2.Hash(key) & int.MaxValue);
@@ -116,11 +122,11 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
         using var slot = limits.Downloads.Acquire(context.User.Identity?.Name);
         var request = context.Request;
         var form = await ReadForm(request, context.RequestAborted).ConfigureAwait(false);
-        var decoder = RecordDecoder.From(
+        var decoder = DecodingChoices.CreateDecoder(
             form,
             schemaRegistry.Client,
             isKeyOnly: request.Query["part"] == "key",
-            FieldFormats.Of(request)
+            DecodingChoices.ReadFormats(request)
         );
         var partition = new TopicPartition(
             request.RequiredQueryText("topic"),

@@ -1,6 +1,8 @@
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Ottla.Console.Http;
+using Ottla.RecordSets.Decoding;
+using Ottla.RecordSets.Files;
 
 namespace Ottla.Console.Records;
 
@@ -56,7 +58,10 @@ internal sealed class SearchResultWriter
 
         // CSV shows records decoded, as the page does. JSON Lines keeps the stored bytes, unless the user supplied a
         // schema.
-        return _file.Write(_isJsonLines ? record.ForExport : record.ForDisplay);
+        if (!_isJsonLines)
+            return _file.Write(record.ForDisplay);
+        var isDecoded = !ReferenceEquals(record.ForExport, record.Stored);
+        return _file.Write(record.ForExport, new RecordLabels(IsDecoded: isDecoded));
     }
 
     /// <summary>Writes one line. Use it only if <see cref="IsForDisplay"/> is true.</summary>

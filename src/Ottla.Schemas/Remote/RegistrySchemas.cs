@@ -25,7 +25,13 @@ public readonly record struct FramedField(SchemaId Id, ReadOnlyMemory<byte> Payl
     public static FramedField? Of(ReadOnlyMemory<byte> bytes, RecordHeader[] headers, bool isKey)
     {
         var name = isKey ? SchemaId.KeyHeader : SchemaId.ValueHeader;
-        var headerValue = Array.FindLast(headers, one => one.Key == name).Value;
+        byte[]? headerValue = null;
+        foreach (var candidate in headers)
+        {
+            if (candidate.Key == name)
+                headerValue = candidate.Value;
+        }
+
         if (headerValue is { } header && SchemaId.Read(header) is { } idInHeader)
         {
             if (header.Length == idInHeader.Length)
@@ -59,7 +65,7 @@ public sealed class RegistrySchemas(RegistryClient client)
     private const string QualifiedReferencesQuery = "referenceFormat=qualified";
 
     /// <summary>A null value records that the registry does not have the ID.</summary>
-    private readonly Dictionary<(SchemaId Id, string? Topic, bool IsKey), Schema?> _byId = [];
+    private readonly Dictionary<(SchemaId Id, string? Topic, bool IsKey), RegisteredSchema?> _byId = [];
     private int _keyMisses;
     private int _valueMisses;
 
@@ -69,6 +75,14 @@ public sealed class RegistrySchemas(RegistryClient client)
     /// </summary>
     /// <exception cref="RegistryException">A request failed, or the schema cannot be parsed.</exception>
     public async ValueTask<ReadOnlyMemory<byte>?> Decode(FramedField field, CancellationToken cancellation)
+    {
+        var registered = await Find(field, cancellation).ConfigureAwait(false);
+        return registered?.Schema.TryToJson(field.Payload.Span, isRegistered: true);
+    }
+
+    /// <summary>Returns the schema of a record's key or value, or null if it is not found.</summary>
+    /// <exception cref="RegistryException">A request failed, or the schema cannot be parsed.</exception>
+    public async ValueTask<RegisteredSchema?> Find(FramedField field, CancellationToken cancellation)
     {
         var cacheKey = (field.Id, field.Topic, field.IsKey);
         // Keys and values are counted separately, so that binary keys cannot stop the lookups for values.
@@ -93,7 +107,7 @@ public sealed class RegistrySchemas(RegistryClient client)
             _byId[cacheKey] = schema;
         }
 
-        return schema?.TryToJson(field.Payload.Span, isRegistered: true);
+        return schema;
     }
 
     /// <summary>Registers a schema, unless the subject has it already.</summary>
@@ -105,8 +119,8 @@ public sealed class RegistrySchemas(RegistryClient client)
     )
     {
         var id = await client.Register(subject, source, cancellation).ConfigureAwait(false);
-        var schema = await FetchReferencesAndParse(source, cancellation).ConfigureAwait(false);
-        return (id, schema);
+        var registered = await FetchReferencesAndParse(source, cancellation).ConfigureAwait(false);
+        return (id, registered.Schema);
     }
 
     /// <summary>The latest version of a subject.</summary>
@@ -117,7 +131,8 @@ public sealed class RegistrySchemas(RegistryClient client)
         var (id, source) = await client
             .Get(path, json => (json.GetProperty("id").GetInt32(), SourceOf(json)), cancellation)
             .ConfigureAwait(false);
-        return (id, await FetchReferencesAndParse(source, cancellation).ConfigureAwait(false));
+        var registered = await FetchReferencesAndParse(source, cancellation).ConfigureAwait(false);
+        return (id, registered.Schema);
     }
 
     /// <summary>Reads `schemaType`, `schema` and `references` of a response.</summary>
@@ -139,7 +154,7 @@ public sealed class RegistrySchemas(RegistryClient client)
         return $"/schemas/ids/{id}?{QualifiedReferencesQuery}{subject}";
     }
 
-    private async Task<Schema> FetchReferencesAndParse(SchemaSource source, CancellationToken cancellation)
+    private async Task<RegisteredSchema> FetchReferencesAndParse(SchemaSource source, CancellationToken cancellation)
     {
         var fetched = new Dictionary<(string, int), SchemaSource>();
         var pending = new Queue<SchemaReference>(source.References);
@@ -168,9 +183,10 @@ public sealed class RegistrySchemas(RegistryClient client)
 
         try
         {
-            return SchemaLoader.Load(source, reference =>
+            var schema = SchemaLoader.Load(source, reference =>
                 fetched.GetValueOrDefault((reference.Subject, reference.Version))
             );
+            return new RegisteredSchema(schema, [.. fetched.Values]);
         }
         catch (SchemaException invalid)
         {

@@ -1,8 +1,8 @@
 using System.Text;
 using Ottla.Client.Consuming;
-using Ottla.Console.Http;
-using Ottla.Console.Records;
 using Ottla.Protocol.Primitives;
+using Ottla.RecordSets;
+using Ottla.RecordSets.Decoding;
 
 namespace Ottla.Console.Tests.Records;
 
@@ -114,7 +114,7 @@ public sealed class DecodingTests
     public void An_unknown_message_type_lists_the_known_ones() =>
         Assert.Contains(
             "shop.Address, shop.Order",
-            Assert.Throws<RefusedException>(() => ValueSchema.Parse(Shop, "Bill")).Message,
+            Assert.Throws<RecordSetException>(() => ValueSchema.Parse(Shop, "Bill")).Message,
             StringComparison.Ordinal
         );
 

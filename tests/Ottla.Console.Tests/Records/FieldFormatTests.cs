@@ -1,5 +1,5 @@
-using Ottla.Console.Http;
-using Ottla.Console.Records;
+using Ottla.RecordSets;
+using Ottla.RecordSets.Decoding;
 
 namespace Ottla.Console.Tests.Records;
 
@@ -81,5 +81,5 @@ public sealed class FieldFormatTests
 
     [Fact]
     public void An_unknown_format_is_refused() =>
-        Assert.Throws<RefusedException>(() => FieldFormats.Parse("time-window.time-window"));
+        Assert.Throws<RecordSetException>(() => FieldFormats.Parse("time-window.time-window"));
 }

@@ -1,9 +1,10 @@
 using System.Text;
 using Ottla.Client.Consuming;
 using Ottla.Console.Http;
-using Ottla.Console.Records;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
+using Ottla.RecordSets;
+using Ottla.RecordSets.Filters;
 
 namespace Ottla.Console.Tests.Records;
 
@@ -143,8 +144,8 @@ public sealed class FilterSyntaxTests
     [InlineData("value.city = “Paris”", 14)]
     public void An_invalid_filter_is_rejected_with_its_position(string filter, int position)
     {
-        var error = Assert.Throws<RefusedException>(() => RecordFilter.Parse(filter));
-        Assert.Equal(400, error.Status);
+        var error = Assert.Throws<RecordSetException>(() => RecordFilter.Parse(filter));
+        Assert.Equal(400, Api.ToHttpError(error)?.Status);
         Assert.StartsWith($"Invalid filter at position {position}:", error.Message, StringComparison.Ordinal);
     }
 
@@ -153,7 +154,7 @@ public sealed class FilterSyntaxTests
     [InlineData("not ")]
     public void Nesting_is_bounded(string prefix)
     {
-        var error = Assert.Throws<RefusedException>(() =>
+        var error = Assert.Throws<RecordSetException>(() =>
             RecordFilter.Parse(string.Concat(Enumerable.Repeat(prefix, 400)) + "a")
         );
         Assert.Contains("32 levels", error.Message, StringComparison.Ordinal);
@@ -196,7 +197,7 @@ public sealed class FilterSyntaxTests
         {
             var filter = string.Concat(random.GetItems(parts, random.Next(1, 9)));
             var error = Xunit.Record.Exception(() => RecordFilter.Parse(filter).Matches(_record));
-            Assert.True(error is null or RefusedException, $"{filter}: {error}");
+            Assert.True(error is null or RecordSetException, $"{filter}: {error}");
         }
     }
 }

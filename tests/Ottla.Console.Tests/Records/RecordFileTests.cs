@@ -2,9 +2,9 @@ using System.IO.Pipelines;
 using System.Text;
 using System.Text.Json;
 using Ottla.Client.Consuming;
-using Ottla.Console.Records;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
+using Ottla.RecordSets.Files;
 
 namespace Ottla.Console.Tests.Records;
 

@@ -1,9 +1,9 @@
 using System.Text;
 using Ottla.Client.Consuming;
-using Ottla.Console.Http;
-using Ottla.Console.Records;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
+using Ottla.RecordSets;
+using Ottla.RecordSets.Filters;
 
 namespace Ottla.Console.Tests.Records;
 
@@ -59,5 +59,5 @@ public sealed class RecordFilterTests
 
     [Fact]
     public void A_filter_that_is_too_long_is_refused() =>
-        Assert.Throws<RefusedException>(() => RecordFilter.Parse(new string('a', 10_000)));
+        Assert.Throws<RecordSetException>(() => RecordFilter.Parse(new string('a', 10_000)));
 }

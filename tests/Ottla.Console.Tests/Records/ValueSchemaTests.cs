@@ -1,6 +1,6 @@
 using System.Text;
-using Ottla.Console.Http;
-using Ottla.Console.Records;
+using Ottla.RecordSets;
+using Ottla.RecordSets.Decoding;
 
 namespace Ottla.Console.Tests.Records;
 
@@ -66,7 +66,7 @@ public sealed class ValueSchemaTests
     public void An_invalid_schema_is_rejected_with_a_reason(string schema, string why) =>
         Assert.Contains(
             why,
-            Assert.Throws<RefusedException>(() => ValueSchema.Parse(schema)).Message,
+            Assert.Throws<RecordSetException>(() => ValueSchema.Parse(schema)).Message,
             StringComparison.Ordinal
         );
 
@@ -82,7 +82,7 @@ public sealed class ValueSchemaTests
         Assert.Contains(
             why,
             Assert
-                .Throws<RefusedException>(() =>
+                .Throws<RecordSetException>(() =>
                     ValueSchema.Parse("message A { " + string.Concat(Enumerable.Repeat(opening, 40_000)))
                 )
                 .Message,

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Ottla.Console.Records.Filters;
+namespace Ottla.RecordSets.Filters;
 
 /// <summary>
 /// A part of a record. For `value.address.city`, the name is `value` and the path is `address`, `city`.

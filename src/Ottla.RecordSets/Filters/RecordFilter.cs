@@ -1,18 +1,16 @@
 using Ottla.Client.Consuming;
-using Ottla.Console.Http;
-using Ottla.Console.Records.Filters;
 
-namespace Ottla.Console.Records;
+namespace Ottla.RecordSets.Filters;
 
 /// <summary>Selects the records of a search. <see cref="FilterParser"/> has the grammar.</summary>
 /// <remarks>
 /// A filter executes no user code, and each condition reads a record once, so time is linear in the record's size.
 /// </remarks>
-internal sealed class RecordFilter(Predicate<ConsumedRecord> matches)
+public sealed class RecordFilter(Predicate<ConsumedRecord> matches)
 {
     private const int LengthMax = 2_000;
 
-    /// <exception cref="RefusedException">The filter is invalid; the message has the position.</exception>
+    /// <exception cref="RecordSetException">The filter is invalid; the message has the position.</exception>
     public static RecordFilter Parse(string text)
     {
         if (text.Length > LengthMax)

@@ -3,10 +3,10 @@ using System.Text;
 using System.Text.Json;
 using Ottla.Client.Consuming;
 
-namespace Ottla.Console.Records.Filters;
+namespace Ottla.RecordSets.Filters;
 
 /// <summary>
-/// One comparison in a filter of the web console's record search, such as `value.city = Paris` or `offset &gt; 100`.
+/// One comparison in a filter, such as `value.city = Paris` or `offset &gt; 100`.
 /// The field is key, value, headers, offset, partition or timestamp, and the operator `~` means "contains". `!=` and
 /// `!~` are the exact negations of `=` and `~`, so they also match a record that lacks the field.
 /// </summary>
@@ -15,17 +15,6 @@ namespace Ottla.Console.Records.Filters;
 /// </param>
 internal sealed class FieldComparison(string field, string[] path, string op, string operand, bool isQuoted)
 {
-    private static readonly string[] _timeFormats =
-    [
-        "yyyy-MM-dd",
-        "yyyy-MM-dd'T'HH:mmK",
-        "yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK",
-        "yyyy-MM-dd HH:mmK",
-        "yyyy-MM-dd HH:mm:ss.FFFFFFFK",
-        "yyyy-MM-dd HH:mm:ss.FFFFFFF K",
-        "yyyy-MM-dd HH:mm:ss.FFFFFFF 'UTC'",
-    ];
-
     private readonly byte[] _operandBytes = Encoding.UTF8.GetBytes(operand);
     private readonly string _headerName = string.Join('.', path);
 
@@ -35,7 +24,7 @@ internal sealed class FieldComparison(string field, string[] path, string op, st
     /// </summary>
     private readonly ExactNumber? _operandNumber =
         (isQuoted && op is ("=" or "!=")) ? null : ExactNumber.Parse(operand);
-    private readonly DateTimeOffset? _operandTime = ParseTime(operand);
+    private readonly DateTimeOffset? _operandTime = FilterTime.Parse(operand);
     private readonly bool _isUnquotedUuid = !isQuoted && Guid.TryParseExact(operand, "D", out _);
 
     /// <summary>Whether the operator is `~` or `!~`.</summary>
@@ -43,23 +32,6 @@ internal sealed class FieldComparison(string field, string[] path, string op, st
 
     public static bool Contains(ReadOnlyMemory<byte>? bytes, byte[] pattern) =>
         bytes is { } data && data.Span.IndexOf(pattern) >= 0;
-
-    /// <summary>An ISO 8601 date or time; UTC if it has no zone.</summary>
-    public static DateTimeOffset? ParseTime(string text)
-    {
-        var startsWithYear = text is [_, _, _, _, '-', ..];
-        if (!startsWithYear)
-            return null;
-        return DateTimeOffset.TryParseExact(
-            text,
-            _timeFormats,
-            CultureInfo.InvariantCulture,
-            DateTimeStyles.AssumeUniversal,
-            out var time
-        )
-            ? time
-            : null;
-    }
 
     public bool Matches(ConsumedRecord record)
     {
@@ -140,7 +112,7 @@ internal sealed class FieldComparison(string field, string[] path, string op, st
 
         if (_isUnquotedUuid)
             return string.Compare(actual, operand, StringComparison.OrdinalIgnoreCase);
-        if (_operandTime is { } time && ParseTime(actual) is { } actualTime)
+        if (_operandTime is { } time && FilterTime.Parse(actual) is { } actualTime)
             return actualTime.CompareTo(time);
         return string.CompareOrdinal(actual, operand);
     }
@@ -158,7 +130,7 @@ internal sealed class FieldComparison(string field, string[] path, string op, st
     private static ExactNumber? ParseDateAsDays(string text)
     {
         const int DateLength = 10; // yyyy-MM-dd
-        if (text.Length != DateLength || ParseTime(text) is not { } date)
+        if (text.Length != DateLength || FilterTime.Parse(text) is not { } date)
             return null;
         return ExactNumber.Parse(
             string.Create(CultureInfo.InvariantCulture, $"{date.ToUnixTimeSeconds() / TimeSpan.SecondsPerDay}")
@@ -174,7 +146,7 @@ internal sealed class FieldComparison(string field, string[] path, string op, st
             || !int.TryParse(fraction, NumberStyles.None, CultureInfo.InvariantCulture, out var units)
         )
             return null;
-        if (ParseTime(text[..decimalPointAt]) is not { } time)
+        if (FilterTime.Parse(text[..decimalPointAt]) is not { } time)
             return null;
         var unitsPerSecond = (long)Math.Pow(10, fraction.Length);
         var unitsSinceEpoch = ((Int128)time.ToUnixTimeSeconds() * unitsPerSecond) + units;

@@ -1,23 +1,22 @@
-using Ottla.Console.Http;
 using Ottla.Schemas;
 using Ottla.Schemas.Protobuf;
 using Ottla.Schemas.Text;
 using Ottla.Schemas.Values;
 
-namespace Ottla.Console.Records;
+namespace Ottla.RecordSets.Decoding;
 
 /// <summary>
 /// A schema that the user pasted into the web console to decode keys or values. If a value starts with a Schema
 /// Registry prefix (a zero byte and a schema ID), the prefix is skipped, and the pasted schema is still used.
 /// </summary>
-internal sealed class ValueSchema(Schema schema)
+public sealed class ValueSchema(Schema schema)
 {
     public bool IsProtobuf => schema is ProtobufSchema;
 
     /// <summary>
     /// Parses an Avro schema (JSON) or the text of a `.proto` file. Returns null if the text is empty.
     /// </summary>
-    /// <exception cref="RefusedException">The schema is invalid. The message has the position of the error.</exception>
+    /// <exception cref="RecordSetException">The schema is invalid. The message has the position of the error.</exception>
     public static ValueSchema? Parse(string text, string message = "")
     {
         try
@@ -26,7 +25,7 @@ internal sealed class ValueSchema(Schema schema)
         }
         catch (SchemaException invalid)
         {
-            throw new RefusedException(invalid.Message);
+            throw new RecordSetException(invalid.Message);
         }
     }
 

@@ -3,7 +3,7 @@ using Ottla.Client.Consuming;
 using Ottla.Protocol.Wire;
 using Ottla.Schemas.KafkaFormats;
 
-namespace Ottla.Console.Records;
+namespace Ottla.RecordSets.Decoding;
 
 /// <summary>Decodes the records of the coordinators' topics to the JSON that the command-line tools print.</summary>
 internal static class CoordinatorTopicDecoder

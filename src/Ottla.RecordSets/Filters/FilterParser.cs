@@ -1,9 +1,8 @@
 using System.Globalization;
 using System.Text;
 using Ottla.Client.Consuming;
-using Ottla.Console.Http;
 
-namespace Ottla.Console.Records.Filters;
+namespace Ottla.RecordSets.Filters;
 
 /// <summary>
 /// Parses one filter by recursive descent:
@@ -14,7 +13,7 @@ namespace Ottla.Console.Records.Filters;
 /// </code>
 /// </summary>
 /// <remarks>
-/// Users type filters into the web console's record search, for example `value.city = New York and not offset &lt;
+/// Users type filters into the web console and `ottla records`, for example `value.city = New York and not offset &lt;
 /// 100`. A literal on its own is searched for in the key, the value and the headers. There is no tokenizer, because an
 /// unquoted literal may contain spaces, quotes and operators (`New York`, `"id":7`). Such a literal ends at the next
 /// `and` or `or`, or at the end of its group.
@@ -35,7 +34,7 @@ internal sealed class FilterParser(string text)
     private int _position;
     private int _openGroups;
 
-    public static RefusedException Error(int index, string problem) =>
+    public static RecordSetException Error(int index, string problem) =>
         new($"Invalid filter at position {index + 1}: {problem}.");
 
     public Predicate<ConsumedRecord> Parse()
@@ -250,7 +249,7 @@ internal sealed class FilterParser(string text)
         if (field.Name != "timestamp")
             throw Error(start, $"{field.Name} must be compared with a number");
 
-        var time = FieldComparison.ParseTime(operand)
+        var time = FilterTime.Parse(operand)
             ?? throw Error(start, "expected milliseconds since 1970 or an ISO 8601 time, such as 2026-01-31T12:00:00Z");
         return time.ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture);
     }

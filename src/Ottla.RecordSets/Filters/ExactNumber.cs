@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Ottla.Console.Records.Filters;
+namespace Ottla.RecordSets.Filters;
 
 /// <summary>
 /// A decimal number of any length, stored as Sign × 0.Digits × 10^Exponent. For example, -12.5 has the sign -1, the

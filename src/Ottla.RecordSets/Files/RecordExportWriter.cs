@@ -8,7 +8,7 @@ using System.Text.Unicode;
 using Ottla.Client.Consuming;
 using Ottla.Schemas.Values;
 
-namespace Ottla.Console.Records;
+namespace Ottla.RecordSets.Files;
 
 /// <summary>
 /// Exports records as JSON Lines or CSV (RFC 4180). Keys and values are written in full: UTF-8 as text, and other bytes
@@ -18,7 +18,7 @@ namespace Ottla.Console.Records;
 /// <remarks>
 /// Large fields are written in chunks with backpressure, so that a 100 MB record needs no extra memory.
 /// </remarks>
-internal sealed class RecordExportWriter(PipeWriter output, bool isCsv, CancellationToken cancellation)
+public sealed class RecordExportWriter(PipeWriter output, bool isCsv, CancellationToken cancellation)
 {
     private const int ChunkBytes = 32 << 10;
 
@@ -29,6 +29,19 @@ internal sealed class RecordExportWriter(PipeWriter output, bool isCsv, Cancella
 
     private bool _hasWrittenColumnNames;
 
+    /// <summary>The output is flushed after a record once it has this many bytes.</summary>
+    public int BufferBytes { get; init; }
+
+    /// <summary>Returns null for a record that is neither aborted nor a marker.</summary>
+    public static string? TransactionMarkName(TransactionMark mark) =>
+        mark switch
+        {
+            TransactionMark.Aborted => "aborted",
+            TransactionMark.CommitMarker => "commit",
+            TransactionMark.AbortMarker => "abort",
+            _ => null,
+        };
+
     /// <summary>Ends the file. A CSV file without records still gets its column names.</summary>
     public async Task Complete()
     {
@@ -37,23 +50,27 @@ internal sealed class RecordExportWriter(PipeWriter output, bool isCsv, Cancella
         await output.FlushAsync(cancellation).ConfigureAwait(false);
     }
 
-    public async Task Write(ConsumedRecord record)
+    /// <param name="labels">They are written only to JSON Lines.</param>
+    public async Task Write(ConsumedRecord record, RecordLabels labels = default)
     {
         if (isCsv)
             await WriteCsvRow(record).ConfigureAwait(false);
         else
-            await WriteJsonLine(record).ConfigureAwait(false);
-        await output.FlushAsync(cancellation).ConfigureAwait(false);
+            await WriteJsonLine(record, labels).ConfigureAwait(false);
+        if (BufferBytes == 0 || output.UnflushedBytes >= BufferBytes)
+            await output.FlushAsync(cancellation).ConfigureAwait(false);
     }
 
-    private async Task WriteJsonLine(ConsumedRecord record)
+    private async Task WriteJsonLine(ConsumedRecord record, RecordLabels labels)
     {
         using var json = new Utf8JsonWriter(output, _jsonOptions);
         json.WriteStartObject();
+        if (labels.Topic is { } topic)
+            json.WriteString("topic", topic);
         json.WriteNumber("partition", record.Partition);
         json.WriteNumber("offset", record.Offset.Value);
         json.WriteNumber("timestamp", record.TimestampMs);
-        if (RecordLine.TransactionMarkName(record.Transaction) is { } transaction)
+        if (TransactionMarkName(record.Transaction) is { } transaction)
             json.WriteString("transaction", transaction);
         if (record.Headers.Length > 0)
         {
@@ -63,9 +80,22 @@ internal sealed class RecordExportWriter(PipeWriter output, bool isCsv, Cancella
 
         await WriteJsonField(json, "key", record.Key).ConfigureAwait(false);
         await WriteJsonField(json, "value", record.Value).ConfigureAwait(false);
+        WriteLabels(json, labels);
         json.WriteEndObject();
         json.Flush();
         Append("\n"u8);
+    }
+
+    private static void WriteLabels(Utf8JsonWriter json, RecordLabels labels)
+    {
+        if (labels.PartitionCount is { } partitionCount)
+            json.WriteNumber("partitionCount", partitionCount);
+        if (labels.Schemas.Key is { } keySchema)
+            json.WriteString("keySchema", keySchema);
+        if (labels.Schemas.Value is { } valueSchema)
+            json.WriteString("valueSchema", valueSchema);
+        if (labels.IsDecoded)
+            json.WriteBoolean("decoded", true);
     }
 
     private async Task WriteHeaders(Utf8JsonWriter json, ConsumedRecord record)
