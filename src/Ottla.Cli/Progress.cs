@@ -8,7 +8,8 @@ namespace Ottla.Cli;
 /// </summary>
 /// <param name="work">The activity, such as `moving replicas`.</param>
 /// <param name="unit">What is counted.</param>
-internal sealed class Progress(string work, string unit, long total, CliContext context) : IDisposable
+/// <param name="total">Null if it is unknown.</param>
+internal sealed class Progress(string work, string unit, long? total, CliContext context) : IDisposable
 {
     private static readonly TimeSpan _updateInterval = TimeSpan.FromSeconds(1);
 
@@ -21,15 +22,19 @@ internal sealed class Progress(string work, string unit, long total, CliContext 
             return;
         _lastUpdateTimestamp = context.Time.GetTimestamp();
         _isShown = true;
+        var ofTotal = total is null ? "" : string.Create(CultureInfo.InvariantCulture, $" of {total:N0}");
         context.ReplaceStatusLine(
-            string.Create(CultureInfo.InvariantCulture, $"ottla: {work}: {done:N0} of {total:N0} {unit}")
+            string.Create(CultureInfo.InvariantCulture, $"ottla: {work}: {done:N0}{ofTotal} {unit}")
         );
     }
 
-    /// <summary>Erases the progress line.</summary>
-    public void Dispose()
+    /// <summary>Erases the progress line until the next update, so that other output can be printed.</summary>
+    public void Hide()
     {
         if (_isShown)
             context.ReplaceStatusLine("");
+        _isShown = false;
     }
+
+    public void Dispose() => Hide();
 }

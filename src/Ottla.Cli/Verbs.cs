@@ -16,6 +16,7 @@ using Ottla.Cli.Tools.Moves;
 using Ottla.Cli.Tools.Performance;
 using Ottla.Cli.Tools.Producing;
 using Ottla.Cli.Tools.Rebalancing;
+using Ottla.Cli.Tools.RecordSets;
 using Ottla.Cli.Tools.RemoteStorage;
 using Ottla.Cli.Tools.Scrubbing;
 using Ottla.Cli.Tools.Securing;
@@ -81,6 +82,12 @@ public static class Verbs
                 new("console-consumer", "print the records of topics", static () => new ConsoleConsumer()),
                 new("console-share-consumer", "consume and print records in a share group", static () =>
                     new ConsoleShareConsumer()
+                ),
+                new(
+                    "records",
+                    "find, export, import, copy and erase records",
+                    static () => new RecordsTool(),
+                    IsOttlaOnly: true
                 ),
                 new("get-offsets", "print the first, last or other offsets of partitions", static () =>
                     new GetOffsets()

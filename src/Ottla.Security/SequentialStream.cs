@@ -1,10 +1,9 @@
 namespace Ottla.Security;
 
 /// <summary>
-/// The base of streams on a connection. They cannot seek, and they override only the asynchronous methods that they
-/// need.
+/// The base of streams that cannot seek, such as those on a connection. They override only the methods that they need.
 /// </summary>
-internal abstract class SequentialStream : Stream
+public abstract class SequentialStream : Stream
 {
     public override bool CanRead => true;
 

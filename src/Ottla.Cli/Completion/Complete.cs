@@ -78,13 +78,16 @@ internal sealed class Complete(
     )
     {
         var serverIndex = words.FindLastIndex(word => _serverOptions.Contains(word));
-        if (serverIndex < 0 || serverIndex + 1 >= words.Count)
-            return [];
         var configIndex = words.IndexOf("--command-config");
+        var servers = serverIndex >= 0 ? words.ElementAtOrDefault(serverIndex + 1) : null;
+        var configFile = configIndex > 0 ? words.ElementAtOrDefault(configIndex + 1) : null;
+        if (serverIndex < 0 && ClusterVariables.Read(context) is { } variables)
+            (servers, configFile) = (variables.Servers, configFile ?? variables.ConfigFile);
+        if (servers is null)
+            return [];
         try
         {
-            var configFile = configIndex > 0 && configIndex + 1 < words.Count ? words[configIndex + 1] : null;
-            using var admin = Clients.CreateAdmin(words[serverIndex + 1], configFile, context, timeoutMs: TimeoutMs);
+            using var admin = Clients.CreateAdmin(servers, configFile, context, timeoutMs: TimeoutMs);
             if (listsTopics)
             {
                 var topics = await admin.ListTopics(includeInternal: false, context.Cancelled);

@@ -29,9 +29,15 @@ internal sealed class CommandParser(string program, string description, params C
             : command.Options.Select(o => $"--{o.Name}");
     }
 
+    /// <param name="addDefaults">May add values to the command before the required options are checked.</param>
     /// <returns>The parsed command, or null if help was requested and printed.</returns>
     /// <exception cref="OptionException">The command line cannot be read; the usage was printed.</exception>
-    public ParsedCommand? Parse(IReadOnlyList<string> words, TextWriter output, TextWriter error)
+    public ParsedCommand? Parse(
+        IReadOnlyList<string> words,
+        TextWriter output,
+        TextWriter error,
+        Action<ParsedCommand>? addDefaults = null
+    )
     {
         var valuesByOption = new Dictionary<CommandOption, List<string>>();
         var wordIndex = 0;
@@ -56,8 +62,10 @@ internal sealed class CommandParser(string program, string description, params C
             return null;
         if (wordIndex < words.Count && command.PositionalName is null)
             throw UsageError(command, $"unrecognized arguments: '{words[wordIndex]}'", error);
+        var parsed = new ParsedCommand(command, valuesByOption, [.. words.Skip(wordIndex)]);
+        addDefaults?.Invoke(parsed);
         CheckRequiredOptions(command, valuesByOption, error);
-        return new ParsedCommand(command, valuesByOption, [.. words.Skip(wordIndex)]);
+        return parsed;
     }
 
     /// <summary>

@@ -41,7 +41,7 @@ internal abstract class CommandTool : IVerb, IHasOptions
             }
 
             // The parser returns null after it has printed the help.
-            if (Parser.Parse(args, context.Out, context.Error) is not { } parsed)
+            if (Parser.Parse(args, context.Out, context.Error, AddClusterVariables) is not { } parsed)
             {
                 Examples.Write(this, context.Out);
                 return HelpStatus;
@@ -73,7 +73,33 @@ internal abstract class CommandTool : IVerb, IHasOptions
         }
 
         return 1;
+
+        void AddClusterVariables(ParsedCommand command)
+        {
+            var options = Parser.GlobalOptions.Concat(command.Command.Options).ToList();
+            if (
+                options.Find(option => option.Name == ClusterVariables.ServersOption) is not { } servers
+                || !NeedsAddress(command)
+            )
+                return;
+            var given = command.ValuesByOption.Keys.Select(option =>
+                option.Name == "config" ? ClusterVariables.ConfigOption : option.Name
+            );
+            if (ClusterVariables.For([.. given], args, context) is not { } variables)
+                return;
+            if (!IsReadOnly(command))
+                variables.Announce(context);
+            command.ValuesByOption[servers] = [variables.Servers];
+            if (variables.ConfigFile is { } file)
+                command.ValuesByOption[options.First(option => option.Name == ClusterVariables.ConfigOption)] = [file];
+        }
     }
+
+    /// <summary>Whether the command is known to change nothing. Any other names a cluster from a variable.</summary>
+    protected virtual bool IsReadOnly(ParsedCommand command) => command.Command.Name is "list" or "describe";
+
+    /// <summary>Whether the command needs an address. A tool that can get one from a file overrides it.</summary>
+    protected virtual bool NeedsAddress(ParsedCommand command) => true;
 
     protected abstract Task<int> Run(ParsedCommand command, CliContext context);
 

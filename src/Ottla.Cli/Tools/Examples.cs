@@ -310,6 +310,18 @@ internal static class Examples
                     "dump-log --files data/__cluster_metadata-0/00000000000000000000.log --cluster-metadata-decoder"
                 ),
             ],
+            RecordSets.RecordsTool =>
+            [
+                ("find an order in all topics", $"records find {Bootstrap} --topics '.*' --filter 4711"),
+                (
+                    "export the last two hours",
+                    $"records export {Bootstrap} --topic orders --from 2h --file orders.jsonl"
+                ),
+                (
+                    "copy a topic without its addresses",
+                    $"records copy {Bootstrap} --topic orders --to-topic test --mask value.email --execute"
+                ),
+            ],
             MetadataShell =>
             [
                 (

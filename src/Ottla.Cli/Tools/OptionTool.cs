@@ -43,6 +43,13 @@ internal abstract class OptionTool : IVerb, IHasOptions
     /// <summary>Whether the command changes something. It then exits with status 1 if any part has failed.</summary>
     protected virtual bool IsChange(ParsedOptions options) => false;
 
+    /// <summary>Whether the command is known to change nothing. Any other names a cluster from a variable.</summary>
+    protected virtual bool IsReadOnly(ParsedOptions options) =>
+        options.OptionsInOrder.Any(option => option.Name is "list" or "describe");
+
+    /// <summary>Whether the command works on a cluster. Only tools that can also do without one override it.</summary>
+    protected virtual bool UsesCluster(ParsedOptions options) => true;
+
     /// <summary>The sentence above the table of options.</summary>
     protected abstract string Purpose { get; }
 
@@ -56,7 +63,8 @@ internal abstract class OptionTool : IVerb, IHasOptions
     {
         try
         {
-            var options = Parser.Parse(TranslateLegacyArguments(args, context));
+            var words = TranslateLegacyArguments(args, context);
+            var options = Parser.Parse(words);
             if (options.Has(_version))
             {
                 context.Out.WriteLine(ProgramVersion.Text);
@@ -65,6 +73,8 @@ internal abstract class OptionTool : IVerb, IHasOptions
 
             if (_output is not null && options.Text(_output) is { } format)
                 context.Format = OutputNames.Parse(format);
+            if (!options.Has(_help))
+                options = AddClusterVariables(options, words, context);
             if (options.IsEmpty || options.Has(_help))
                 return PrintHelp(options, context);
 
@@ -108,6 +118,19 @@ internal abstract class OptionTool : IVerb, IHasOptions
 
     /// <summary>Does the tool's work after the command line has been parsed, and returns the exit status.</summary>
     protected abstract Task<int> Run(ParsedOptions options, CliContext context);
+
+    private ParsedOptions AddClusterVariables(ParsedOptions options, string[] words, CliContext context)
+    {
+        if (!Parser.IsKnownOption($"--{ClusterVariables.ServersOption}") || !UsesCluster(options))
+            return options;
+        var given = options.OptionsInOrder.Select(option => option.Name).ToList();
+        if (ClusterVariables.For(given, words, context) is not { } variables)
+            return options;
+        if (!IsReadOnly(options))
+            variables.Announce(context);
+        string[] config = variables.ConfigFile is { } file ? [$"--{ClusterVariables.ConfigOption}={file}"] : [];
+        return Parser.Parse([$"--{ClusterVariables.ServersOption}={variables.Servers}", .. config, .. words]);
+    }
 
     /// <summary>Prints the help and returns the exit status.</summary>
     private int PrintHelp(ParsedOptions options, CliContext context)

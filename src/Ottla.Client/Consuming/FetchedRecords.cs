@@ -178,6 +178,7 @@ internal sealed class FetchedRecords(
                     Value = memory.Copy(record.Value),
                     Headers = record.Headers.Count == 0 ? [] : record.Headers.ToArray(),
                     Transaction = mark,
+                    TransactionalProducer = showsAborted && header.IsTransactional ? header.ProducerId : null,
                     LeaderEpoch = header.PartitionLeaderEpoch,
                 }
             );

@@ -19,6 +19,10 @@ internal static class EnvironmentNames
         if (variable == "KAFKA_CFG_ZOOKEEPER_CONNECT")
             return null;
 
+        // These are options of the command-line tools.
+        if (variable is "OTTLA_BOOTSTRAP_SERVER" or "OTTLA_COMMAND_CONFIG")
+            return null;
+
         if (variable.StartsWith(BitnamiPrefix, StringComparison.Ordinal) && variable.Length > BitnamiPrefix.Length)
             return RestoreListenerName(Translate(variable.AsSpan(BitnamiPrefix.Length)));
         if (variable.StartsWith(KafkaPrefix, StringComparison.Ordinal))

@@ -1,4 +1,6 @@
 using System.Globalization;
+using Ottla.Cli;
+using Ottla.Cli.Options;
 using Ottla.Diagnosis.Connectors;
 using Ottla.Network;
 
@@ -36,6 +38,19 @@ internal sealed class ConsoleArguments
         }
 
         return null;
+    }
+
+    /// <summary>Takes the address, and with it the properties file, from the variables unless it was typed.</summary>
+    public void AddClusterVariables(CliContext context)
+    {
+        List<string> given = Servers.Length > 0 ? [ClusterVariables.ServersOption] : [];
+        if (CommandConfigFile is not null)
+            given.Add(ClusterVariables.ConfigOption);
+        if (ClusterVariables.For(given, [], context) is not { } variables)
+            return;
+        variables.Announce(context);
+        Servers = variables.Servers;
+        CommandConfigFile ??= variables.ConfigFile;
     }
 
     /// <summary>Reads `--name=value`, or `--name` with the next word.</summary>

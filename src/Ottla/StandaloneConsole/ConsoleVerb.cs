@@ -45,6 +45,7 @@ internal sealed class ConsoleVerb : IVerb
                 $"ottla console: unknown option {invalidOption}, or its value is missing or invalid."
             );
 
+        arguments.AddClusterVariables(context);
         if (arguments.Servers.Length == 0)
             return FailWithUsage(
                 context,

@@ -70,6 +70,8 @@ internal sealed class BackupTool : OptionTool
         "Saves the topics, group offsets, schemas, ACLs and quotas of an Ottla or Apache Kafka cluster "
         + "to a directory or a bucket. ottla restore brings them back with the same offsets.";
 
+    protected override bool UsesCluster(ParsedOptions options) => options.Has(_to);
+
     protected override async Task<int> Run(ParsedOptions options, CliContext context)
     {
         ValidateOptions(options);

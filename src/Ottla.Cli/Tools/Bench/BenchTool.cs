@@ -98,6 +98,8 @@ internal sealed class BenchTool : OptionTool
 
     private static string WorkloadNames => string.Join(", ", Workload.Presets.Select(static preset => preset.Name));
 
+    protected override bool UsesCluster(ParsedOptions options) => !options.Has(_compare);
+
     protected override async Task<int> Run(ParsedOptions options, CliContext context)
     {
         // Only a comparison of saved results needs no cluster. --json saves a new measurement, so it needs one.

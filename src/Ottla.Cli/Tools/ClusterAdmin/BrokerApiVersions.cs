@@ -37,6 +37,8 @@ internal sealed class BrokerApiVersions : OptionTool
 
     protected override string Purpose => "This tool helps to retrieve broker version information.";
 
+    protected override bool IsReadOnly(ParsedOptions options) => true;
+
     protected override async Task<int> Run(ParsedOptions options, CliContext context)
     {
         options.Require(_server);

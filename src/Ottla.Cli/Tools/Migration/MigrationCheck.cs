@@ -60,6 +60,9 @@ internal sealed class MigrationCheck : OptionTool
         + "Run it beside the node, with the user and the environment of its service. It changes nothing. The exit "
         + "status is 1 if there is a blocker.";
 
+    /// <summary>A node's file may belong to another cluster than the variable's.</summary>
+    protected override bool UsesCluster(ParsedOptions options) => options.StrayWords.Count == 0;
+
     protected override async Task<int> Run(ParsedOptions options, CliContext context)
     {
         var startArguments = StartArgumentsOf(options);

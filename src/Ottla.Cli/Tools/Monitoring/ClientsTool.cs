@@ -36,6 +36,8 @@ internal sealed class ClientsTool : OptionTool
     protected override string Purpose =>
         "Lists the connections to the brokers, and the topics that they have recently written or read.";
 
+    protected override bool IsReadOnly(ParsedOptions options) => true;
+
     protected override async Task<int> Run(ParsedOptions options, CliContext context)
     {
         options.Require(_server);

@@ -180,6 +180,9 @@ internal sealed class ProducerPerfTest : CommandTool
 
     protected override bool PrintsHelpWithoutArguments => true;
 
+    protected override bool NeedsAddress(ParsedCommand command) =>
+        !command.Has(_config) && !command.Has(_deprecatedConfig);
+
     protected override async Task<int> Run(ParsedCommand command, CliContext context)
     {
         ValidateOptions(command, context);

@@ -46,7 +46,8 @@ internal sealed class GetOffsets : OptionTool
         _time = Parser.Value(
             "time",
             "String: <timestamp> / -1 or latest / ...",
-            "The offset to get: earliest, latest, max-timestamp, earliest-local, latest-tiered, earliest-pending-upload, or the first at or after a timestamp in ms.",
+            "The offset to get: earliest, latest, max-timestamp, earliest-local, latest-tiered, earliest-pending-upload, or the first at or after a timestamp in ms. "
+                + "Ottla only: also a time such as 2026-01-31, 2026-01-31T14:00+01:00 or 2h (ago).",
             "latest"
         );
         _excludeInternal = Parser.Flag("exclude-internal-topics", "Exclude internal topics.");
@@ -54,6 +55,8 @@ internal sealed class GetOffsets : OptionTool
     }
 
     protected override string Purpose => "This tool prints the offsets of partitions.";
+
+    protected override bool IsReadOnly(ParsedOptions options) => true;
 
     protected override async Task<int> Run(ParsedOptions options, CliContext context)
     {
@@ -79,7 +82,7 @@ internal sealed class GetOffsets : OptionTool
     {
         if (options.Has(_topicPartitions) && (options.Has(_topic) || options.Has(_partitions)))
             throw new ToolException("--topic-partitions cannot be used with --topic or --partitions");
-        var time = ParseTimestamp(options.Text(_time)!);
+        var time = ParseTimestamp(options.Text(_time)!, context);
         var ranges = options.Text(_topicPartitions) is { } list
             ? [.. JavaSyntax.Split(list, ',').Select(PartitionFilter.Parse)]
             : PartitionFilter.Of(options.Text(_topic), options.Text(_partitions));
@@ -148,7 +151,7 @@ internal sealed class GetOffsets : OptionTool
     }
 
     /// <summary>Parses --time. ListOffsets uses negative timestamps for the special offsets.</summary>
-    private static long ParseTimestamp(string text) =>
+    private static long ParseTimestamp(string text, CliContext context) =>
         text switch
         {
             "latest" => -1,
@@ -159,9 +162,18 @@ internal sealed class GetOffsets : OptionTool
             "earliest-pending-upload" => OffsetFinder.EarliestPendingUpload,
             _ when long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var time) =>
                 time,
-            _ => throw new ToolException(
+            _ => ParseTypedTime(text, context),
+        };
+
+    private static long ParseTypedTime(string text, CliContext context)
+    {
+        var time = TypedTime.Parse(text, context.Time.GetUtcNow())
+            ?? throw new ToolException(
                 $"Malformed time argument {text}. Please use -1 or latest / -2 or earliest / -3 or max-timestamp / -4 or earliest-local / "
                     + "-5 or latest-tiered / -6 or earliest-pending-upload, or a specified long format timestamp"
-            ),
-        };
+                    + $"\nottla: a time can also be {TypedTime.Forms}."
+            );
+        context.WriteNotice($"ottla: the first offsets at or after {TypedTime.Format(time)}");
+        return time.ToUnixTimeMilliseconds();
+    }
 }
