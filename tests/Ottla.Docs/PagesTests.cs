@@ -23,6 +23,8 @@ public sealed partial class PagesTests
     public async Task A_page_says_what_happens(string page)
     {
         using var reader = new Reader();
+        if (page == TicketsCluster.Page)
+            await TicketsCluster.Start(reader);
         foreach (var step in Step.Of(await File.ReadAllLinesAsync(Path.Combine(Folder, page))))
         {
             if (await reader.Type(step) is { } printed)

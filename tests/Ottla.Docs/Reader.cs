@@ -19,6 +19,7 @@ internal sealed partial class Reader : IDisposable
     private readonly Dictionary<string, string> _ports = (
         (string[])["9092", "9093", "9192", "8080", "8081", "8083"]
     ).ToDictionary(port => port, _ => $"{FreePort.Next()}");
+    private readonly Dictionary<string, string> _exported = [];
     private readonly List<(Process Process, StringBuilder Printed)> _up = [];
 
     /// <summary>
@@ -34,6 +35,9 @@ internal sealed partial class Reader : IDisposable
     /// <returns>The output if it differs from the page, and otherwise null.</returns>
     public async Task<string?> Type(Step step)
     {
+        // Each command has a shell of its own, so the reader keeps what a page exports.
+        if (Export().Match(step.Command) is { Success: true } export)
+            _exported[export.Groups[1].Value] = Real(export.Groups[2].Value);
         var since = Stopwatch.StartNew();
         while (true)
         {
@@ -177,6 +181,8 @@ internal sealed partial class Reader : IDisposable
         };
         start.Environment["PATH"] = ProgramFolder + Path.PathSeparator + Environment.GetEnvironmentVariable("PATH");
         start.Environment["TMPDIR"] = _folder;
+        foreach (var (name, value) in _exported)
+            start.Environment[name] = value;
         if (StartsServer().IsMatch(command))
         {
             // A properties file sets its own listeners.
@@ -211,6 +217,9 @@ internal sealed partial class Reader : IDisposable
 
     [GeneratedRegex(@"(?<=:)\d{4,5}\b")]
     private static partial Regex Number();
+
+    [GeneratedRegex(@"^export (OTTLA_\w+)=([\w.:/-]+)$")]
+    private static partial Regex Export();
 
     [GeneratedRegex("ottla start|Ottla -- start")]
     private static partial Regex StartsServer();
