@@ -9,6 +9,7 @@ using Ottla.Cli.Tools.Comparing;
 using Ottla.Cli.Tools.Configs;
 using Ottla.Cli.Tools.Consuming;
 using Ottla.Cli.Tools.Groups;
+using Ottla.Cli.Tools.History;
 using Ottla.Cli.Tools.LocalNode;
 using Ottla.Cli.Tools.Migration;
 using Ottla.Cli.Tools.Monitoring;
@@ -161,6 +162,12 @@ public static class Verbs
                     "clients",
                     "list connections and the topics that they write and read",
                     static () => new ClientsTool(),
+                    IsOttlaOnly: true
+                ),
+                new(
+                    "history",
+                    "show who changed what, and past lag, sizes and rates",
+                    static () => new HistoryTool(),
                     IsOttlaOnly: true
                 ),
                 new("broker-api-versions", "print the API versions that brokers support", static () =>

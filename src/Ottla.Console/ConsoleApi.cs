@@ -3,6 +3,7 @@ using Ottla.Console.Access;
 using Ottla.Console.Clusters;
 using Ottla.Console.Connectors;
 using Ottla.Console.Groups;
+using Ottla.Console.History;
 using Ottla.Console.Http;
 using Ottla.Console.Live;
 using Ottla.Console.Mirrors;
@@ -45,12 +46,12 @@ internal static class ConsoleApi
             new TrafficMonitor(cluster, brokerHttp, new LogSizeMonitor(cluster)),
             groups
         );
+        var recorded = new HistoryApi(cluster);
         var events = new ClusterEventDetector(cluster.Time);
         cluster.MetadataFetched += events.Observe;
 
-        // The diagnosis periodically runs the checks of `ottla doctor`. The charts reuse the lag and the past
-        // throughput that it collects.
-        cluster.Diagnosis.Completed += groups.RecordLags;
+        // The diagnosis periodically runs the checks of `ottla doctor`. The chart reuses the past throughput that it
+        // collects.
         cluster.Diagnosis.Completed += result =>
             history.BackfillFromBrokers([
                 .. result.Snapshot.Brokers.Values.Select(node => node.Activity?.Traffic ?? []),
@@ -73,8 +74,12 @@ internal static class ConsoleApi
             .Get("/api/quorum", Api.QueryHandler(ResponseJson.Default.QuorumResponse, quorum.Describe))
             .Get(
                 "/api/history",
-                Api.QueryHandler(ResponseJson.Default.HistoryPointArray, new HistoryApi(cluster, history).List)
+                Api.QueryHandler(ResponseJson.Default.HistoryPointArray, (_, _) =>
+                    Task.FromResult(history.GetPointsAndKeepSampling())
+                )
             )
+            .Get("/api/trend", Api.QueryHandler(ResponseJson.Default.TrendResponse, recorded.Trend))
+            .Get("/api/changes", Api.QueryHandler(ResponseJson.Default.ChangesResponse, recorded.Changes))
             .Get("/api/broker", Api.QueryHandler(ResponseJson.Default.BrokerResponse, broker.Describe))
             .Get(
                 "/api/balance",

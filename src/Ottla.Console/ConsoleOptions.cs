@@ -1,6 +1,5 @@
 using Ottla.Client;
 using Ottla.Configuration.Settings;
-using Ottla.Console.Lags;
 using Ottla.Console.Subjects;
 using Ottla.Diagnosis.Connectors;
 using Ottla.Network;
@@ -79,9 +78,6 @@ public sealed record ConsoleOptions(Func<IReadOnlyList<NodeAddress>> BootstrapSe
 
     /// <summary>Null if no Kafka Connect cluster is configured.</summary>
     public ConnectMonitor? Connect { get; init; }
-
-    /// <summary>Stays empty unless the node runs periodic checks.</summary>
-    public PeriodicLagHistory PeriodicLags { get; } = new();
 
     /// <summary>Receives logins and changes for the audit log. Any thread.</summary>
     public Action<AuditEvent>? Audit { get; init; }

@@ -2,6 +2,7 @@ using System.Text.Json.Serialization;
 using Ottla.Console.Access;
 using Ottla.Console.Clusters;
 using Ottla.Console.Groups;
+using Ottla.Console.History;
 using Ottla.Console.Http;
 using Ottla.Console.Live;
 using Ottla.Console.Mirrors;
@@ -26,6 +27,8 @@ namespace Ottla.Console;
 [JsonSerializable(typeof(QuorumResponse))]
 [JsonSerializable(typeof(BalanceResponse))]
 [JsonSerializable(typeof(HistoryPoint[]))]
+[JsonSerializable(typeof(TrendResponse))]
+[JsonSerializable(typeof(ChangesResponse))]
 [JsonSerializable(typeof(BrokerResponse))]
 [JsonSerializable(typeof(BrokerRequest))]
 [JsonSerializable(typeof(VoterRequest))]

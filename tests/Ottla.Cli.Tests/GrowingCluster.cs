@@ -10,9 +10,11 @@ using Ottla.Configuration.Settings;
 using Ottla.Configuration.Sources;
 using Ottla.Metadata.Formatting;
 using Ottla.Network;
+using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Files;
 using Ottla.Runtime.Platform;
+using Ottla.TestSupport.Nodes;
 using Ottla.TestSupport.Tools;
 
 namespace Ottla.Cli.Tests;
@@ -43,6 +45,9 @@ internal sealed class GrowingCluster(params (string Name, string Value)[] config
 
     public (string Name, string Value)[] ConfigsOfNewBrokers { get; set; } = [];
 
+    /// <summary>If it is set, the brokers use it and keep a history.</summary>
+    public SkippingClock? HistoryClock { get; init; }
+
     public async Task GrowTo(int brokers)
     {
         if (_brokers.Count == 0)
@@ -70,6 +75,22 @@ internal sealed class GrowingCluster(params (string Name, string Value)[] config
             verb,
             ["--bootstrap-server", Address, .. args.Split(' ', StringSplitOptions.RemoveEmptyEntries)]
         );
+
+    /// <summary>Runs a tool whose options follow the name of an action.</summary>
+    public Task<ToolRun> Run(string verb, string action, string args, ToolRunner runner) =>
+        runner.Run(
+            verb,
+            [action, "--bootstrap-server", Address, .. args.Split(' ', StringSplitOptions.RemoveEmptyEntries)]
+        );
+
+    public async Task DeleteThrough(int broker, string topic)
+    {
+        using var client = await WireClient.Connect(int.Parse(_brokers[broker - 1].Listeners[0].Split(':')[^1]));
+        await client.Call<DeleteTopicsResponse>(
+            new DeleteTopicsRequest { TopicNames = [topic], TimeoutMs = 30_000 },
+            5
+        );
+    }
 
     /// <summary>Returns when every broker knows the topic and has created its replicas.</summary>
     public async Task Create(string topic, params int[][] replicas)
@@ -210,9 +231,17 @@ internal sealed class GrowingCluster(params (string Name, string Value)[] config
         var random = _randoms.GetOrAdd(id, seed => new Random(seed));
         return BrokerServer.Start(
             loaded.Settings!,
-            new BrokerHost(files, _transport, TimeProvider.System, random, NullLoggerFactory.Instance, fault =>
-                Environment.FailFast(fault.ToString())
+            new BrokerHost(
+                files,
+                _transport,
+                HistoryClock ?? TimeProvider.System,
+                random,
+                NullLoggerFactory.Instance,
+                fault => Environment.FailFast(fault.ToString())
             )
+            {
+                KeepsHistory = HistoryClock is not null,
+            }
         );
     }
 }

@@ -79,31 +79,6 @@ public sealed class ConsoleApiTests : IClassFixture<SharedNode>, IAsyncDisposabl
         Assert.Contains("\"name\":\"_schemas\",\"internal\":true", await Get("topics"));
     }
 
-    [Fact]
-    public async Task The_charts_begin_with_the_lag_that_a_periodic_check_has_measured()
-    {
-        await CreateTopic("behind");
-        await Produce("behind", format: null, "a", "b", "c");
-        await Commit("late", "behind", 1);
-        var check = new RemoteDiagnosis(
-            _node.Options(),
-            _node.Platform,
-            new DiagnosisOptions(new Commands(_node.Address))
-        )
-        {
-            OnSnapshot = _options.PeriodicLags.Record,
-        };
-        await check.Run(CancellationToken.None);
-        await Commit("late", "behind", 3);
-
-        var history = JsonNode.Parse(await Get("group?id=late"))!["history"]!.AsArray();
-        Assert.Equal([2, 0], history.Select(point => (int)point![1]!).Distinct());
-        await TestWait.Until(
-            () => Get("history"),
-            json => json.Contains("\"lag\":2,\"isPeriodic\":true", StringComparison.Ordinal)
-        );
-    }
-
     public async ValueTask DisposeAsync()
     {
         _http.Dispose();

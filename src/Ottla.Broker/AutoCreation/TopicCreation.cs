@@ -312,7 +312,12 @@ internal sealed partial class TopicCreation(
         return false;
     }
 
-    private void AuditCreation(AuditSource? auditSource, CreateTopicsRequest.CreatableTopic topic, ErrorCode error, Offset metadataEndBefore)
+    private void AuditCreation(
+        AuditSource? auditSource,
+        CreateTopicsRequest.CreatableTopic topic,
+        ErrorCode error,
+        Offset metadataEndBefore
+    )
     {
         if (auditSource is null || error == ErrorCode.TopicAlreadyExists)
             return;

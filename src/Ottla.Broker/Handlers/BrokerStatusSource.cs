@@ -5,6 +5,7 @@ using Ottla.Broker.Repairing;
 using Ottla.Configuration.Effective;
 using Ottla.Configuration.Limits;
 using Ottla.Coordination.Shards;
+using Ottla.Network.Connections;
 using Ottla.Protocol.Extensions;
 using Ottla.Protocol.Messages;
 using Ottla.Runtime.Capacity;
@@ -58,6 +59,7 @@ internal sealed class BrokerStatusSource(
 
         var image = cluster.Image;
         status.LogEvents = [.. scrub.RecentEvents.TakeLast(LogEventsMax).Select(damageEvent => damageEvent.ToStatus())];
+        status.Release = Software.Version;
         status.RecentPause = health.RecentPause;
         status.WrongClock = clocks.Lead;
         status.SlowestLookup = health.SlowestLookup;

@@ -13,8 +13,8 @@ internal readonly record struct HistoryFrame(string Path, long TimeMs, long Posi
 /// <summary>The frames of one file of the history.</summary>
 /// <remarks>
 /// A frame has its payload's length, a time, the payload's CRC-32C and that of these 16 bytes. The payload is a byte
-/// with its format, and a <see cref="HistoryBody"/>. A damaged payload costs one frame, and a damaged header the rest of
-/// the file. The first frame has an empty body, and gives the time at which the file was begun.
+/// with its format, and a <see cref="HistoryBody"/>. A damaged payload costs one frame, and a damaged header the rest
+/// of the file. The first frame has an empty body, and gives the time at which the file was begun.
 /// </remarks>
 /// <param name="IsWhole">Whether the frames reach the end of the file.</param>
 internal sealed record HistoryFile(List<HistoryFrame> Frames, bool IsWhole)
@@ -48,7 +48,10 @@ internal sealed record HistoryFile(List<HistoryFrame> Frames, bool IsWhole)
         BinaryPrimitives.WriteInt32BigEndian(frame, frame.Length - HeaderBytes);
         BinaryPrimitives.WriteInt64BigEndian(frame.AsSpan(4), timeMs);
         BinaryPrimitives.WriteUInt32BigEndian(frame.AsSpan(12), Crc32C.Compute(frame.AsSpan(HeaderBytes)));
-        BinaryPrimitives.WriteUInt32BigEndian(frame.AsSpan(CheckedBytes), Crc32C.Compute(frame.AsSpan(0, CheckedBytes)));
+        BinaryPrimitives.WriteUInt32BigEndian(
+            frame.AsSpan(CheckedBytes),
+            Crc32C.Compute(frame.AsSpan(0, CheckedBytes))
+        );
         return frame;
     }
 

@@ -37,7 +37,9 @@ internal sealed class HistoryReader(HistoryStore store, HistoryRequestBody reque
     )
         where T : class
     {
-        var newestFirst = store.Read(series, _fromMs, nowMs, gaps).SelectMany(body => select(body).OfType<T>().Reverse());
+        var newestFirst = store
+            .Read(series, _fromMs, nowMs, gaps)
+            .SelectMany(body => select(body).OfType<T>().Reverse());
         var events = newestFirst.Where(entry => timeOf(entry) >= _fromMs).Take(EventsMax).ToList();
         if (events.Count == EventsMax)
             gaps.Add(store.Gap(GapCause.TooMuch, fromMs: 0, timeOf(events[^1]) + 1));
@@ -81,7 +83,12 @@ internal sealed class HistoryReader(HistoryStore store, HistoryRequestBody reque
         if (gaps.Exists(gap => gap.Broker == store.Broker && gap.Overlaps(pointMs, pointMs)))
             return;
 
-        if (gaps[^1] is var later && later.Cause == cause && later.FromMs > pointMs && later.FromMs - pointMs <= request.StepMs)
+        if (
+            gaps[^1] is var later
+            && later.Cause == cause
+            && later.FromMs > pointMs
+            && later.FromMs - pointMs <= request.StepMs
+        )
             later.FromMs = pointMs;
         else
             gaps.Add(store.Gap(cause, pointMs, pointMs + 1));

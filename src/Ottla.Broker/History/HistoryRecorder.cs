@@ -65,10 +65,20 @@ internal sealed class HistoryRecorder(HistoryStore store, TimeProvider time, Act
     public void AddRemovedBroker(int broker)
     {
         lock (_gate)
-            Enqueue(_queued.Gaps, new() { Broker = broker, Cause = GapCause.Removed, ToMs = NowMs });
+            Enqueue(
+                _queued.Gaps,
+                new()
+                {
+                    Broker = broker,
+                    Cause = GapCause.Removed,
+                    ToMs = NowMs,
+                }
+            );
     }
 
-    /// <summary>Writes the queued events, and then runs the work on the thread pool. After the stop, it does nothing.</summary>
+    /// <summary>
+    /// Writes the queued events, and then runs the work on the thread pool. After the stop, it does nothing.
+    /// </summary>
     public async Task Use(Action<HistoryStore> work, CancellationToken cancellation)
     {
         var turn = await _turn.Take(1, cancellation).ConfigureAwait(false);
@@ -143,9 +153,19 @@ internal sealed class HistoryRecorder(HistoryStore store, TimeProvider time, Act
 
         queued.Gaps.ForEach(store.AddGap);
         foreach (var changes in queued.Changes.Chunk(EventsPerFrameMax))
-            store.Append(store.Changes, new() { Changes = [.. changes] }, changes[0].TimeMs, changes.Max(static change => change.TimeMs));
+            store.Append(
+                store.Changes,
+                new() { Changes = [.. changes] },
+                changes[0].TimeMs,
+                changes.Max(static change => change.TimeMs)
+            );
         foreach (var jumps in queued.Jumps.Chunk(EventsPerFrameMax))
-            store.Append(store.Jumps, new() { Jumps = [.. jumps] }, jumps[0].TimeMs, jumps.Max(static jump => jump.TimeMs));
+            store.Append(
+                store.Jumps,
+                new() { Jumps = [.. jumps] },
+                jumps[0].TimeMs,
+                jumps.Max(static jump => jump.TimeMs)
+            );
         store.WriteGaps(NowMs);
     }
 }

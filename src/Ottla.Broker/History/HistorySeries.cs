@@ -26,7 +26,9 @@ internal sealed class HistorySeries(IFileSystem files, string directory, string 
     /// <summary>The oldest is first. Null until the directory is listed, and again after any failure.</summary>
     private List<Part>? _parts;
 
-    /// <summary>False if the last file has an incomplete or damaged frame, behind which nothing could be read.</summary>
+    /// <summary>
+    /// False if the last file has an incomplete or damaged frame, behind which nothing could be read.
+    /// </summary>
     private bool _canAppend;
 
     /// <exception cref="IOException">The frame may not have been written.</exception>
@@ -76,9 +78,16 @@ internal sealed class HistorySeries(IFileSystem files, string directory, string 
             var file = HistoryFile.Scan(files, PathOf(part));
             if (part.Number != expectedNumber)
                 lack ??= expectedNumber == 0 ? GapCause.Dropped : GapCause.Damaged;
-            if (file.Frames is [var first, .., ] && lack is { } cause)
+            if (file.Frames is [var first, ..] && lack is { } cause)
             {
-                contents.Gaps.Add(new() { Cause = cause, FromMs = lastMs, ToMs = first.TimeMs });
+                contents.Gaps.Add(
+                    new()
+                    {
+                        Cause = cause,
+                        FromMs = lastMs,
+                        ToMs = first.TimeMs,
+                    }
+                );
                 lack = null;
             }
 
@@ -89,7 +98,14 @@ internal sealed class HistorySeries(IFileSystem files, string directory, string 
         }
 
         if (lack is { } lastCause)
-            contents.Gaps.Add(new() { Cause = lastCause, FromMs = lastMs, ToMs = nowMs + 1 });
+            contents.Gaps.Add(
+                new()
+                {
+                    Cause = lastCause,
+                    FromMs = lastMs,
+                    ToMs = nowMs + 1,
+                }
+            );
         return contents;
     }
 
@@ -109,10 +125,10 @@ internal sealed class HistorySeries(IFileSystem files, string directory, string 
         if (parts is [.., var known] && files.Status(PathOf(known))?.Length == known.Bytes)
             return parts;
 
-        // A file that has been deleted by hand must leave a hole in the numbers.
+        // A file that has been deleted or cut by hand must show as damage, which a hole in the numbers does.
         var listed = List();
-        if (parts is [.., var missing] && !listed.Exists(part => part.Number >= missing.Number))
-            listed.Add(new Part(missing.Number));
+        if (parts is [.., var changed] && listed.TrueForAll(part => part.Number <= changed.Number))
+            listed.Add(new Part(changed.Number + 1));
         _canAppend = listed is [.., var last] && HistoryFile.Scan(files, PathOf(last)).IsWhole;
         return listed;
     }
@@ -120,7 +136,9 @@ internal sealed class HistorySeries(IFileSystem files, string directory, string 
     private List<Part> List()
     {
         List<Part> parts = [];
-        foreach (var entry in files.List(directory).Where(entry => entry.Name.StartsWith(_prefix, StringComparison.Ordinal)))
+        foreach (
+            var entry in files.List(directory).Where(entry => entry.Name.StartsWith(_prefix, StringComparison.Ordinal))
+        )
         {
             var digits = entry.Name.AsSpan(_prefix.Length);
             if (long.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var number))
@@ -161,7 +179,9 @@ internal sealed class HistorySeries(IFileSystem files, string directory, string 
         parts.RemoveAt(0);
     }
 
-    /// <summary>A file without a readable start counts as just begun, so only its size can remove its predecessor.</summary>
+    /// <summary>
+    /// A file without a readable start counts as just begun, so only its size can remove its predecessor.
+    /// </summary>
     private HistoryFrame StartOf(Part part) =>
         HistoryFile.Scan(files, PathOf(part), framesMax: 1).Frames is [var first]
             ? first

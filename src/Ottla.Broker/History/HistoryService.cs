@@ -4,12 +4,12 @@ using Ottla.Protocol.Wire;
 
 namespace Ottla.Broker.History;
 
-/// <summary>Serves `ottla.history.v0`. Any user may request it, and gets what <see cref="HistoryViewer"/> allows.</summary>
+/// <summary>
+/// Serves `ottla.history.v0`. Any user may request it, and gets what <see cref="HistoryViewer"/> allows.
+/// </summary>
 /// <param name="recorder">Null if this broker keeps no history.</param>
 internal sealed class HistoryService(int broker, HistoryRecorder? recorder)
 {
-    private static readonly long _timeMsMax = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
-
     public async Task<byte[]> Serve(ReadOnlyMemory<byte> message, RequestContext context)
     {
         var request = HistoryMessages.Decode<HistoryRequestBody>(message);
@@ -20,17 +20,19 @@ internal sealed class HistoryService(int broker, HistoryRecorder? recorder)
 
         var response = Missing(GapCause.Unreachable);
         var viewer = new HistoryViewer(request, context);
-        await recorder.Use(store => response = Read(store, request, viewer, recorder.NowMs), context.RequestAborted).ConfigureAwait(false);
+        await recorder
+            .Use(store => response = Read(store, request, viewer, recorder.NowMs), context.RequestAborted)
+            .ConfigureAwait(false);
         return HistoryMessages.Encode(response);
     }
 
     private static bool IsValid(HistoryRequestBody request)
     {
-        if (request.FromMs < 0 || request.FromMs > request.ToMs || request.ToMs > _timeMsMax)
+        if (request.FromMs < 0 || request.FromMs > request.ToMs || request.ToMs > HistoryMessages.EndOfTimeMs)
             return false;
         if (!request.WantsLags && !request.WantsSizes)
             return true;
-        var hasValidStep = request.StepMs > 0 && request.StepMs <= _timeMsMax;
+        var hasValidStep = request.StepMs > 0 && request.StepMs <= HistoryMessages.EndOfTimeMs;
         return hasValidStep && (request.ToMs - request.FromMs) / request.StepMs <= HistoryMessages.PointsMax;
     }
 
@@ -47,5 +49,16 @@ internal sealed class HistoryService(int broker, HistoryRecorder? recorder)
     }
 
     private HistoryBody Missing(GapCause cause) =>
-        new() { Gaps = [new() { Broker = broker, Cause = cause, ToMs = long.MaxValue }] };
+        new()
+        {
+            Gaps =
+            [
+                new()
+                {
+                    Broker = broker,
+                    Cause = cause,
+                    ToMs = long.MaxValue,
+                },
+            ],
+        };
 }

@@ -62,7 +62,8 @@ internal sealed partial class HistoryStore
     /// <summary>The finest is first.</summary>
     public IReadOnlyList<SampleTier> Tiers { get; }
 
-    private IEnumerable<HistorySeries> AllSeries => [_gaps, Changes, Jumps, .. Tiers.Select(static tier => tier.Series)];
+    private IEnumerable<HistorySeries> AllSeries =>
+        [_gaps, Changes, Jumps, .. Tiers.Select(static tier => tier.Series)];
 
     /// <summary>Records the period between the previous run and this one. Call it before any other write.</summary>
     public void RecordStart(long startedMs)
@@ -159,7 +160,13 @@ internal sealed partial class HistoryStore
     }
 
     public HistoryBody.Gap Gap(GapCause cause, long fromMs, long toMs) =>
-        new() { Broker = Broker, Cause = cause, FromMs = fromMs, ToMs = toMs };
+        new()
+        {
+            Broker = Broker,
+            Cause = cause,
+            FromMs = fromMs,
+            ToMs = toMs,
+        };
 
     private bool TryAppend(HistorySeries series, long timeMs, HistoryBody body)
     {

@@ -6,7 +6,9 @@ using Ottla.Security.Authorization;
 namespace Ottla.Broker.History;
 
 /// <summary>Selects what a request asks for and its user may see today. One thread at a time.</summary>
-/// <remarks>An entry needs the right that describing its resource needs. Who has made it needs Describe on the cluster.</remarks>
+/// <remarks>
+/// An entry needs the right that describing its resource needs. Who has made it needs Describe on the cluster.
+/// </remarks>
 internal sealed class HistoryViewer(HistoryRequestBody request, RequestContext context)
 {
     private readonly Dictionary<(Operation, ResourceType, string), bool> _decisions = [];
@@ -58,7 +60,8 @@ internal sealed class HistoryViewer(HistoryRequestBody request, RequestContext c
     private bool ShowsTopic(string name) =>
         (request.Topic ?? name) == name && Allows(Operation.Describe, ResourceType.Topic, name);
 
-    private bool ShowsGroup(string id) => (request.Group ?? id) == id && Allows(Operation.Describe, ResourceType.Group, id);
+    private bool ShowsGroup(string id) =>
+        (request.Group ?? id) == id && Allows(Operation.Describe, ResourceType.Group, id);
 
     private bool IsRequested(HistoryBody.Change change) =>
         change.ResourceType switch

@@ -22,7 +22,9 @@ internal sealed class LagSampler(GroupCoordinator groups, PartitionLookups looku
 
         // Some clients commit -1 for a partition that they have not read.
         var offsets = coordinator.Committed.Where(static committed => committed.Offset >= 0).ToList();
-        var ends = await lookups.ListOffsets(offsets.Select(PartitionOf), PartitionLookups.Latest).ConfigureAwait(false);
+        var ends = await lookups
+            .ListOffsets(offsets.Select(PartitionOf), PartitionLookups.Latest)
+            .ConfigureAwait(false);
 
         Dictionary<(string Group, string Topic), long?> lags = [];
         foreach (var committed in offsets)
@@ -44,11 +46,16 @@ internal sealed class LagSampler(GroupCoordinator groups, PartitionLookups looku
             Topic = entry.Key.Topic,
             Lag = entry.Value ?? -1,
         });
-        return new([.. entries], LacksGroups: coordinator.Loading > 0 || coordinator.Committed.Count < coordinator.Offsets);
+        return new(
+            [.. entries],
+            LacksGroups: coordinator.Loading > 0 || coordinator.Committed.Count < coordinator.Offsets
+        );
 
-        void Add(string group, string topic, long? lag) => lags[(group, topic)] = lags.GetValueOrDefault((group, topic), 0) + lag;
+        void Add(string group, string topic, long? lag) =>
+            lags[(group, topic)] = lags.GetValueOrDefault((group, topic), 0) + lag;
 
-        void MarkUnknown(string group) => lags.Keys.Where(key => key.Group == group).ToList().ForEach(key => lags[key] = null);
+        void MarkUnknown(string group) =>
+            lags.Keys.Where(key => key.Group == group).ToList().ForEach(key => lags[key] = null);
     }
 
     private static TopicPartition PartitionOf(CommittedOffset committed) => new(committed.Topic, committed.Partition);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Ottla.Broker.Access.Changes;
+using Ottla.Configuration.Catalogs;
 using Ottla.Metadata.Image;
 using Ottla.Protocol.Extensions;
 using Ottla.Runtime.Text;
@@ -39,7 +40,13 @@ internal sealed class MetadataChanges(MetadataImage image, MetadataDelta delta, 
             if (old is null)
                 yield return Change(ChangeKind.Topic, resource, "", before: null, Describe(topic));
             else if (old.PartitionCount != topic.PartitionCount)
-                yield return Change(ChangeKind.Topic, resource, "partitions", $"{old.PartitionCount}", $"{topic.PartitionCount}");
+                yield return Change(
+                    ChangeKind.Topic,
+                    resource,
+                    "partitions",
+                    $"{old.PartitionCount}",
+                    $"{topic.PartitionCount}"
+                );
         }
     }
 
@@ -49,13 +56,13 @@ internal sealed class MetadataChanges(MetadataImage image, MetadataDelta delta, 
         let after = image.Configs.Of(resource)
         from name in before.Keys.Union(after.Keys)
         where before.GetValueOrDefault(name) != after.GetValueOrDefault(name)
-        where !ConfigAudits.IsInternalState(resource.Type, name)
+        where !RecordedConfigs.IsInternalState(resource.Type, name)
         select Change(
             ChangeKind.Config,
             ConfigAudits.FormatResource(resource.Type, resource.Name),
             name,
-            ConfigAudits.HideIfSecret(resource.Type, name, before.GetValueOrDefault(name)),
-            ConfigAudits.HideIfSecret(resource.Type, name, after.GetValueOrDefault(name))
+            RecordedConfigs.HideIfSecret(resource.Type, name, before.GetValueOrDefault(name)),
+            RecordedConfigs.HideIfSecret(resource.Type, name, after.GetValueOrDefault(name))
         );
 
     private IEnumerable<HistoryBody.Change> Acls()
@@ -86,8 +93,8 @@ internal sealed class MetadataChanges(MetadataImage image, MetadataDelta delta, 
                 ChangeKind.User,
                 $"User:{user.User}",
                 ClusterAudits.NameOfMechanism(user.Mechanism),
-                old is null ? null : ConfigAudits.Hidden,
-                current is null ? null : ConfigAudits.Hidden
+                old is null ? null : RecordedConfigs.Hidden,
+                current is null ? null : RecordedConfigs.Hidden
             );
         }
     }
@@ -107,7 +114,13 @@ internal sealed class MetadataChanges(MetadataImage image, MetadataDelta delta, 
             {
                 var (old, current) = (ValueOf(before, name), ValueOf(after, name));
                 if (old != current)
-                    yield return Change(ChangeKind.Quota, ConfigAudits.FormatQuotaEntity(entity.Parts), name, old, current);
+                    yield return Change(
+                        ChangeKind.Quota,
+                        ConfigAudits.FormatQuotaEntity(entity.Parts),
+                        name,
+                        old,
+                        current
+                    );
             }
         }
 

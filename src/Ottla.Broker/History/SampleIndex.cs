@@ -45,7 +45,9 @@ internal sealed class SampleIndex
 
     /// <summary>The interval of the finest tier that reaches back to a time.</summary>
     public long IntervalAt(long timeMs) =>
-        _tiers.FirstOrDefault(entry => entry.Frames is [var first, ..] && first.TimeMs <= timeMs, _tiers[^1]).Tier.IntervalMs;
+        _tiers
+            .FirstOrDefault(entry => entry.Frames is [var first, ..] && first.TimeMs <= timeMs, _tiers[^1])
+            .Tier.IntervalMs;
 
     private bool Holds(HistoryFrame frame, long timeMs)
     {
@@ -57,7 +59,10 @@ internal sealed class SampleIndex
     private static HistoryFrame? LastUntil(List<HistoryFrame> frames, long timeMs)
     {
         var after = new HistoryFrame { TimeMs = timeMs };
-        var index = ~frames.BinarySearch(after, Comparer<HistoryFrame>.Create(static (frame, key) => frame.TimeMs <= key.TimeMs ? -1 : 1));
+        var index = ~frames.BinarySearch(
+            after,
+            Comparer<HistoryFrame>.Create(static (frame, key) => frame.TimeMs <= key.TimeMs ? -1 : 1)
+        );
         return index > 0 ? frames[index - 1] : null;
     }
 }

@@ -5,7 +5,9 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Broker.History;
 
-/// <summary>Takes a broker's sample at each full minute, and writes it to each tier whose interval ends there.</summary>
+/// <summary>
+/// Takes a broker's sample at each full minute, and writes it to each tier whose interval ends there.
+/// </summary>
 /// <remarks>
 /// The finest tier leaves out a sample that equals the previous one, so an idle broker writes four times an hour.
 /// </remarks>
@@ -46,7 +48,9 @@ internal sealed class SampleLoop(
             minuteMs = reachedMs;
             var sampled = await SampleLags(stopping).ConfigureAwait(false);
             if (!stopping.IsCancellationRequested)
-                await recorder.Use(store => Write(store, minuteMs, sampled), CancellationToken.None).ConfigureAwait(false);
+                await recorder
+                    .Use(store => Write(store, minuteMs, sampled), CancellationToken.None)
+                    .ConfigureAwait(false);
             _lastMinuteMs = minuteMs;
         }
     }
@@ -115,6 +119,11 @@ internal sealed class SampleLoop(
         if (space.TotalBytes <= 0)
             return null;
 
-        return new() { Path = directory.Path, TotalBytes = space.TotalBytes, FreeBytes = space.UsableBytes };
+        return new()
+        {
+            Path = directory.Path,
+            TotalBytes = space.TotalBytes,
+            FreeBytes = space.UsableBytes,
+        };
     }
 }

@@ -31,6 +31,9 @@ internal sealed class Table(string separator, params (string Name, int MinWidth)
         "ENTITY",
         "NAME",
         "VALUE",
+        "OLD-VALUE",
+        "NEW-VALUE",
+        "PREFIX",
         "REPLICAS",
         "ADDING",
         "REMOVING",
@@ -43,6 +46,15 @@ internal sealed class Table(string separator, params (string Name, int MinWidth)
 
     public Table(params (string Name, int MinWidth)[] columns)
         : this(" ", columns) { }
+
+    /// <summary>Creates a table with a row for each item. A null cell is a missing value.</summary>
+    public static Table Of<T>(string[] headings, IEnumerable<T> items, Func<T, string?[]> cellsOf)
+    {
+        var table = new Table([.. headings.Select(name => (name, name.Length))]);
+        foreach (var item in items)
+            table.Add(Array.ConvertAll(cellsOf(item), cell => cell ?? MissingValue));
+        return table;
+    }
 
     /// <summary>Prints one name per line, or a one-column table if `--output` is set.</summary>
     public static void WriteNames(string heading, IEnumerable<string> names, CliContext context)

@@ -198,6 +198,12 @@ internal static class Examples
                 ("check all compacted topics", $"compare-replicas {Bootstrap}"),
                 ("print a result for each follower", $"compare-replicas {Bootstrap} --output json"),
             ],
+            History.HistoryTool =>
+            [
+                ("show who changed or deleted a topic", $"history changes {Bootstrap} --topic orders"),
+                ("show a group's lag last night", $"history lag {Bootstrap} --group billing --at 'yesterday 23:00Z'"),
+                ("show when the disks would be full", $"history disk {Bootstrap}"),
+            ],
             ClientsTool =>
             [
                 ("list all connections", $"clients {Bootstrap}"),

@@ -5,7 +5,6 @@ using Ottla.Client.Clusters;
 using Ottla.Client.Consuming;
 using Ottla.Client.Producing;
 using Ottla.Console.Http;
-using Ottla.Console.Lags;
 using Ottla.Console.Subjects;
 using Ottla.Diagnosis;
 using Ottla.Diagnosis.Findings;
@@ -54,8 +53,6 @@ internal sealed partial class ConsoleCluster(ConsoleOptions options, ILogger log
     public bool IsReadOnly => options.IsReadOnly;
 
     public ConsoleRegistry? Registry => options.Registry;
-
-    public PeriodicLagHistory PeriodicLags => options.PeriodicLags;
 
     public TimeProvider Time => options.Platform.Time;
 

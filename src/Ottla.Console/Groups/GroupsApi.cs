@@ -4,7 +4,6 @@ using Ottla.Client.Admin;
 using Ottla.Client.Clusters;
 using Ottla.Console.Clusters;
 using Ottla.Console.Http;
-using Ottla.Console.Lags;
 using Ottla.Diagnosis;
 using Ottla.Diagnosis.Snapshots;
 using Ottla.Protocol.Primitives;
@@ -29,7 +28,6 @@ internal sealed record MemberRow(string Id, string? Instance, string Client, str
 internal sealed record LagRow(string Topic, int Partition, long? Committed, long? End, long? Lag, string? Member);
 
 /// <param name="Kind">`consumer`, `share` or `streams`.</param>
-/// <param name="History">Pairs of a Unix timestamp in milliseconds and the total lag at that time.</param>
 /// <param name="Problem">Which offsets could not be read, or null.</param>
 internal sealed record GroupResponse(
     string Id,
@@ -39,7 +37,6 @@ internal sealed record GroupResponse(
     int? Coordinator,
     MemberRow[] Members,
     LagRow[] Partitions,
-    long[][] History,
     OldestRecord? Oldest,
     MemberEventRow[] Events,
     string? Problem
@@ -62,7 +59,6 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogReader backl
 
     private const int ConcurrentRequestsMax = 16;
 
-    private readonly LagHistory _lagHistory = new(cluster.Time);
     private readonly GroupResetApi _offsetResetter = new(cluster);
     private readonly GroupLookup _groupLookup = new(cluster, backlogs);
 
@@ -123,14 +119,6 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogReader backl
             .ListOffsets(partitions, ListOffsetsTimestamp.Latest, cancellation)
             .ConfigureAwait(false);
         LagRow[] rows = [.. partitions.Select(partition => BuildLagRow(group, partition, endOffsets))];
-        var isLagUnknown =
-            group.Problem is not null
-            || group.Positions.Count == 0
-            || Array.Exists(rows, row => row is { Committed: not null, End: null });
-        var viewed = _lagHistory.Add(id, isLagUnknown ? null : rows.Sum(row => row.Lag ?? 0));
-        var topics = group.Positions.Keys.Select(partition => new GroupTopic(id, partition.Topic)).Distinct();
-        var periodic = cluster.PeriodicLags.TotalOf(topics).Select(point => new[] { point.AtMs, point.Lag });
-        long[][] history = [.. periodic.Concat(viewed).OrderBy(point => point[0])];
         // The oldest waiting record and the member events come from the latest run of the `ottla doctor` checks, if
         // there is one.
         var status = GroupStatus.Of(id, cluster.Diagnosis.GetLatestWithoutWaiting());
@@ -142,35 +130,10 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogReader backl
             group.Coordinator,
             group.Members,
             rows,
-            history,
             status.Oldest,
             status.Events,
             group.Problem
         );
-    }
-
-    /// <summary>
-    /// Adds a point to the lag history of the groups with the most lag, from a run of the `ottla doctor` checks. A
-    /// group's page then has a chart as soon as it is opened.
-    /// </summary>
-    public void RecordLags(DiagnosisResult result)
-    {
-        const int chartedGroupsMax = 50;
-        var snapshot = result.Snapshot;
-        // Only groups whose lag is known in every partition count, because a partial sum would be too low.
-        var knownLags = new List<(string Id, long Lag)>();
-        foreach (var group in snapshot.Groups.Values)
-        {
-            var lags = PartitionLag.Of(group, snapshot);
-            var isLagKnown = lags.Count > 0 && lags.Count == snapshot.Offsets.Groups[group.Id].Committed.Count;
-            if (!isLagKnown)
-                continue;
-
-            var totalLag = lags.Sum(partition => Math.Max(0, partition.LogOffsets.End - partition.Committed));
-            knownLags.Add((group.Id, totalLag));
-        }
-        foreach (var (id, lag) in knownLags.OrderByDescending(entry => entry.Lag).Take(chartedGroupsMax))
-            _lagHistory.Add(id, lag);
     }
 
     public Task<ResetRow[]> PreviewReset(ResetRequest request, CancellationToken cancellation) =>

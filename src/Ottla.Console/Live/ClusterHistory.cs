@@ -12,11 +12,7 @@ namespace Ottla.Console.Live;
 /// time.
 /// </summary>
 /// <param name="At">Milliseconds since 1970.</param>
-internal sealed record HistoryPoint(long At, long? In, long? Out, long? Lag)
-{
-    /// <summary>True for a point from the periodic checks, which has only the lag. Otherwise it is null.</summary>
-    public bool? IsPeriodic { get; init; }
-}
+internal sealed record HistoryPoint(long At, long? In, long? Out, long? Lag);
 
 /// <summary>Keeps the last hour of throughput and lag for the web console's history chart.</summary>
 /// <remarks>

@@ -151,7 +151,13 @@ public sealed partial class OffsetManager(GroupTable table, ClassicGroupManager 
         var error = validation.ValidatePartition?.Invoke(topic.Id, offset.Partition) ?? ErrorCode.None;
         if (error != ErrorCode.None)
             return error;
-        var bytes = Store.BytesToReserveFor(group, topic.Name, offset.Partition, offset.Metadata ?? "", offset.Producer);
+        var bytes = Store.BytesToReserveFor(
+            group,
+            topic.Name,
+            offset.Partition,
+            offset.Metadata ?? "",
+            offset.Producer
+        );
         if (!TryReserveMemory(group, bytes, decision))
             return ErrorCode.InvalidCommitOffsetSize;
 
@@ -187,7 +193,14 @@ public sealed partial class OffsetManager(GroupTable table, ClassicGroupManager 
             return;
 
         var partition = new TopicPartition(topic.Name, offset.Partition);
-        var jump = new OffsetJump(group, partition, topic.Id, isFirst ? null : previous, offset.Offset, decision.Caller);
+        var jump = new OffsetJump(
+            group,
+            partition,
+            topic.Id,
+            isFirst ? null : previous,
+            offset.Offset,
+            decision.Caller
+        );
         decision.WhenAppended(
             (error, _) =>
             {

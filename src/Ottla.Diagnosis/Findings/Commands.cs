@@ -8,12 +8,10 @@ public sealed record Commands(string BootstrapServers, string? ConfigFile = null
     public static string? Join(IEnumerable<string?> commands) =>
         string.Join('\n', commands.OfType<string>().Distinct()) is { Length: > 0 } lines ? lines : null;
 
-    public string Of(string verb, params string[] arguments)
-    {
-        string[] config = ConfigFile is null ? [] : ["--command-config", ConfigFile];
-        string[] words = ["ottla", verb, "--bootstrap-server", BootstrapServers, .. config, .. arguments];
-        return string.Join(' ', words.Select(ShellWord.Quote));
-    }
+    public string Of(string verb, params string[] arguments) => Join([verb], arguments);
+
+    /// <summary>For a tool whose options follow the name of an action.</summary>
+    public string OfAction(string verb, string action, params string[] arguments) => Join([verb, action], arguments);
 
     public string SetTopicConfigs(string topic, string configs) =>
         Of("configs", "--alter", "--topic", topic, "--add-config", configs);
@@ -34,4 +32,11 @@ public sealed record Commands(string BootstrapServers, string? ConfigFile = null
                 "--execute",
             ]
         );
+
+    private string Join(string[] command, string[] arguments)
+    {
+        string[] config = ConfigFile is null ? [] : ["--command-config", ConfigFile];
+        string[] words = ["ottla", .. command, "--bootstrap-server", BootstrapServers, .. config, .. arguments];
+        return string.Join(' ', words.Select(ShellWord.Quote));
+    }
 }

@@ -135,6 +135,8 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
             if (!page.IsOk || !page.HasHeader(NodePage.IdentityHeader, expectedIdentity))
                 return;
 
+            if (scope.Cluster.Options.KeepsMetrics)
+                broker.MetricsPage = page.Body;
             var slow = MetricSamples
                 .Of(page)
                 .Where(sample =>

@@ -212,6 +212,7 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
             await Task.WhenAll(
                 new CommitLogReader(scope).Read(),
                 new KeySampler(scope).Read(),
+                new DeletionReader(scope).Read(),
                 new ConnectReader(scope).Read(),
                 new FailedOffsetReader(scope, scope.Cluster.Offsets).Read()
             );

@@ -3,7 +3,9 @@ using Ottla.Protocol.Extensions;
 namespace Ottla.Diagnosis.History;
 
 /// <summary>One change, however many brokers have recorded it.</summary>
-/// <param name="By">Empty if that is unknown or hidden. It has several entries if their requests were concurrent.</param>
+/// <param name="By">
+/// Empty if that is unknown or hidden. It has several entries if their requests were concurrent.
+/// </param>
 public sealed record MergedChange(HistoryBody.Change Change, IReadOnlyList<HistoryBody.Requester> By);
 
 /// <summary>Merges the changes of all brokers, and connects each with the request that has caused it.</summary>
@@ -16,8 +18,16 @@ public static class ChangeList
     /// <summary>Returns the changes, the oldest first.</summary>
     public static List<MergedChange> Merge(IEnumerable<BrokerHistory> histories)
     {
-        var byResource = histories.SelectMany(history => history.Body.Changes).GroupBy(change => (change.ResourceType, change.ResourceName));
-        return [.. byResource.SelectMany(MergeResource).OrderBy(merged => merged.Change.TimeMs).ThenBy(merged => merged.Change.Kind)];
+        var byResource = histories
+            .SelectMany(history => history.Body.Changes)
+            .GroupBy(change => (change.ResourceType, change.ResourceName));
+        return
+        [
+            .. byResource
+                .SelectMany(MergeResource)
+                .OrderBy(merged => merged.Change.TimeMs)
+                .ThenBy(merged => merged.Change.Kind),
+        ];
     }
 
     private static IEnumerable<MergedChange> MergeResource(IEnumerable<HistoryBody.Change> entries)
@@ -34,11 +44,16 @@ public static class ChangeList
             var causes = candidates.Where(request => MayHaveCaused(request, change)).ToList();
             unexplained.ExceptWith(causes);
             var requesters = causes.Select(request => request.By).OfType<HistoryBody.Requester>();
-            yield return new MergedChange(change, [.. requesters.DistinctBy(by => (by.Principal, by.Host, by.ClientId))]);
+            yield return new MergedChange(
+                change,
+                [.. requesters.DistinctBy(by => (by.Principal, by.Host, by.ClientId))]
+            );
         }
 
         // A controller on the same node or another one records a forwarded request again.
-        var distinct = unexplained.DistinctBy(request => request.Kind == ChangeKind.Operation ? (object)request : RepetitionOf(request));
+        var distinct = unexplained.DistinctBy(request =>
+            request.Kind == ChangeKind.Operation ? (object)request : RepetitionOf(request)
+        );
         foreach (var request in distinct)
             yield return new MergedChange(request, request.By is null ? [] : [request.By]);
     }
@@ -56,7 +71,10 @@ public static class ChangeList
         foreach (var copy in equal.OrderBy(change => change.MetadataTo))
         {
             if (distinct is [.., var kept] && Overlap(kept, copy))
-                (kept.TimeMs, kept.MetadataFrom) = (Math.Min(kept.TimeMs, copy.TimeMs), Math.Max(kept.MetadataFrom, copy.MetadataFrom));
+                (kept.TimeMs, kept.MetadataFrom) = (
+                    Math.Min(kept.TimeMs, copy.TimeMs),
+                    Math.Max(kept.MetadataFrom, copy.MetadataFrom)
+                );
             else
                 distinct.Add(copy);
         }

@@ -2,7 +2,9 @@ using Ottla.Protocol.Extensions;
 
 namespace Ottla.Diagnosis.History;
 
-/// <summary>A change or a jump of an offset, in words. Null stands for a value that is absent, unknown or hidden.</summary>
+/// <summary>
+/// A change or a jump of an offset, in words. Null stands for a value that is absent, unknown or hidden.
+/// </summary>
 /// <param name="Resource">Such as `Topic:orders`.</param>
 public sealed record ChangeRow(long TimeMs, string Resource, string Change, string? OldValue, string? NewValue)
 {
@@ -22,8 +24,11 @@ public sealed record ChangeRow(long TimeMs, string Resource, string Change, stri
     public static ChangeRow Of(MergedChange merged)
     {
         var change = merged.Change;
-        var resource = change.ResourceName.Length == 0 ? change.ResourceType : $"{change.ResourceType}:{change.ResourceName}";
-        return new ChangeRow(change.TimeMs, resource, Describe(change), change.OldValue, change.NewValue).With(merged.By);
+        var resource =
+            change.ResourceName.Length == 0 ? change.ResourceType : $"{change.ResourceType}:{change.ResourceName}";
+        return new ChangeRow(change.TimeMs, resource, Describe(change), change.OldValue, change.NewValue).With(
+            merged.By
+        );
     }
 
     private static ChangeRow Of(HistoryBody.Jump jump)

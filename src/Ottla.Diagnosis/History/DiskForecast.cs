@@ -13,7 +13,9 @@ public sealed record DiskGrowth(int Broker, HistoryBody.Disk Latest, double? Gro
 public sealed record PrefixGrowth(string Prefix, int Topics, long Bytes, double? GrowthPerDay);
 
 /// <summary>Fits a straight line through the sizes of each disk, and of the topics with a common prefix.</summary>
-/// <remarks>Each broker has its own line, so a period in which one is missing does not look like a change in size.</remarks>
+/// <remarks>
+/// Each broker has its own line, so a period in which one is missing does not look like a change in size.
+/// </remarks>
 public static class DiskForecast
 {
     /// <summary>A shorter time shows only the last burst or the last deleted segment.</summary>
@@ -48,10 +50,14 @@ public static class DiskForecast
 
     private static IEnumerable<BrokerPart> PartsOf(List<HistoryBody.Sample> samples)
     {
-        var byPrefix = samples.ConvertAll(sample => (sample.TimeMs, Topics: sample.Topics.ToLookup(topic => PrefixOf(topic.Name))));
+        var byPrefix = samples.ConvertAll(sample =>
+            (sample.TimeMs, Topics: sample.Topics.ToLookup(topic => PrefixOf(topic.Name)))
+        );
         foreach (var latest in byPrefix.TakeLast(1).SelectMany(point => point.Topics))
         {
-            var sizes = byPrefix.ConvertAll(point => (point.TimeMs, point.Topics[latest.Key].Sum(topic => topic.DiskBytes)));
+            var sizes = byPrefix.ConvertAll(point =>
+                (point.TimeMs, point.Topics[latest.Key].Sum(topic => topic.DiskBytes))
+            );
             yield return new BrokerPart(latest.Key, latest, GrowthPerDay(sizes));
         }
     }

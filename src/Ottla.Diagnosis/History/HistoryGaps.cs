@@ -13,20 +13,27 @@ public sealed class HistoryGaps(IEnumerable<BrokerHistory> histories)
     private readonly List<HistoryBody.Gap> _gaps = [.. histories.SelectMany(history => history.Body.Gaps)];
 
     /// <summary>Whether a broker could not be asked at all.</summary>
-    public bool LacksBroker => _gaps.Exists(gap => gap.Cause is GapCause.Unreachable or GapCause.Unsupported or GapCause.Disabled);
+    public bool LacksBroker =>
+        _gaps.Exists(gap => gap.Cause is GapCause.Unreachable or GapCause.Unsupported or GapCause.Disabled);
 
     /// <summary>The time from which the first broker has a history.</summary>
     public long BeginMs { get; } =
         histories
             .Where(history => !history.Body.Gaps.Exists(gap => gap.ToMs == long.MaxValue))
-            .Select(history => history.Body.Gaps.Where(gap => gap.Cause == GapCause.NotKept).Select(gap => gap.ToMs).Append(0).Max())
+            .Select(history =>
+                history.Body.Gaps.Where(gap => gap.Cause == GapCause.NotKept).Select(gap => gap.ToMs).Append(0).Max()
+            )
             .DefaultIfEmpty()
             .Min();
 
     public static string FormatTime(long timeMs) =>
-        DateTimeOffset.FromUnixTimeMilliseconds(timeMs).ToString("yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture);
+        DateTimeOffset
+            .FromUnixTimeMilliseconds(timeMs)
+            .ToString("yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture);
 
-    /// <summary>Whether events of a period may be missing. A broker that had stopped gracefully has missed none.</summary>
+    /// <summary>
+    /// Whether events of a period may be missing. A broker that had stopped gracefully has missed none.
+    /// </summary>
     public bool MayLackEvents(long fromMs, long toMs) =>
         _gaps.Exists(gap => gap.Cause is not (GapCause.Stopped or GapCause.NoSample) && gap.Overlaps(fromMs, toMs));
 
@@ -54,7 +61,8 @@ public sealed class HistoryGaps(IEnumerable<BrokerHistory> histories)
             return $" before {FormatTime(gaps.Max(gap => gap.ToMs))}";
 
         var latest = gaps.OrderBy(gap => gap.FromMs).TakeLast(PeriodsPerCauseMax).Select(DescribePeriod);
-        var earlier = gaps.Count > PeriodsPerCauseMax ? $", and in {gaps.Count - PeriodsPerCauseMax:N0} earlier periods" : "";
+        var earlier =
+            gaps.Count > PeriodsPerCauseMax ? $", and in {gaps.Count - PeriodsPerCauseMax:N0} earlier periods" : "";
         return $" {string.Join(", ", latest)}{earlier}";
     }
 

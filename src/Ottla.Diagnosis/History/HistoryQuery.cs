@@ -16,11 +16,17 @@ public sealed class HistoryQuery(TimeProvider time)
 {
     private const int TimeoutMs = 10_000;
 
-    /// <summary>Each such request adds an error to the log of a Kafka broker, so it is not repeated for a while.</summary>
+    /// <summary>
+    /// Each such request adds an error to the log of a Kafka broker, so it is not repeated for a while.
+    /// </summary>
     private readonly RecentDenials _brokersWithoutHistory = new(time);
 
     /// <exception cref="BrokerException">The brokers cannot be listed.</exception>
-    public async Task<IReadOnlyList<BrokerHistory>> Run(AdminClient admin, HistoryRequestBody request, CancellationToken cancellation)
+    public async Task<IReadOnlyList<BrokerHistory>> Run(
+        AdminClient admin,
+        HistoryRequestBody request,
+        CancellationToken cancellation
+    )
     {
         var known = await admin.Nodes.ListKnown(cancellation).ConfigureAwait(false);
         var cluster = await admin.DescribeCluster(cancellation).ConfigureAwait(false);
@@ -38,7 +44,18 @@ public sealed class HistoryQuery(TimeProvider time)
     }
 
     private static HistoryBody Missing(int broker, GapCause cause) =>
-        new() { Gaps = [new() { Broker = broker, Cause = cause, ToMs = long.MaxValue }] };
+        new()
+        {
+            Gaps =
+            [
+                new()
+                {
+                    Broker = broker,
+                    Cause = cause,
+                    ToMs = long.MaxValue,
+                },
+            ],
+        };
 
     private async Task<HistoryBody> Send(AdminClient admin, int broker, byte[] message, CancellationToken cancellation)
     {
@@ -71,11 +88,20 @@ public sealed class HistoryQuery(TimeProvider time)
         }
     }
 
-    private static async Task<HistoryBody> SendOnce(AdminClient admin, int broker, byte[] message, CancellationToken cancellation)
+    private static async Task<HistoryBody> SendOnce(
+        AdminClient admin,
+        int broker,
+        byte[] message,
+        CancellationToken cancellation
+    )
     {
         // A broker that does not know the request closes the connection, so other requests must not share it.
-        var connection = await admin.Calls.Cluster.ConnectToNode(broker, ConnectionPurpose.Coordination, cancellation).ConfigureAwait(false);
-        var response = await HistoryMessages.Envelope.Send(connection, message, cancellation, TimeoutMs).ConfigureAwait(false);
+        var connection = await admin
+            .Calls.Cluster.ConnectToNode(broker, ConnectionPurpose.Coordination, cancellation)
+            .ConfigureAwait(false);
+        var response = await HistoryMessages
+            .Envelope.Send(connection, message, cancellation, TimeoutMs)
+            .ConfigureAwait(false);
         return HistoryMessages.Decode<HistoryBody>(response);
     }
 }

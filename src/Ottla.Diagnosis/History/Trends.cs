@@ -2,7 +2,9 @@ using Ottla.Protocol.Extensions;
 
 namespace Ottla.Diagnosis.History;
 
-/// <summary>Merges the brokers' samples. A group or a partition counts at the broker that had it at that time.</summary>
+/// <summary>
+/// Merges the brokers' samples. A group or a partition counts at the broker that had it at that time.
+/// </summary>
 public static class Trends
 {
     private static readonly long[] _stepsInMinutes = [1, 5, 15, 60, 4 * 60, 12 * 60, 24 * 60];
@@ -12,7 +14,8 @@ public static class Trends
     {
         var minutes = (toMs - fromMs) / HistoryMessages.SampleIntervalMs / pointsMax;
         var days = (minutes / _stepsInMinutes[^1]) + 1;
-        return _stepsInMinutes.FirstOrDefault(step => step >= minutes, days * _stepsInMinutes[^1]) * HistoryMessages.SampleIntervalMs;
+        return _stepsInMinutes.FirstOrDefault(step => step >= minutes, days * _stepsInMinutes[^1])
+            * HistoryMessages.SampleIntervalMs;
     }
 
     /// <summary>Returns one sample for each time, the oldest first, without disks.</summary>

@@ -1,5 +1,6 @@
 using Ottla.Client.Clusters;
 using Ottla.Diagnosis.Findings;
+using Ottla.Diagnosis.History;
 using Ottla.Diagnosis.Rules.Clients;
 using Ottla.Diagnosis.Snapshots;
 using Ottla.Protocol.Extensions;
@@ -90,15 +91,40 @@ internal sealed class TopicAndGroupReport(ClusterSnapshot cluster)
         };
     }
 
+    private static string Describe(ChangeRow deletion)
+    {
+        var by = deletion.Principal is null
+            ? ""
+            : $" by {deletion.Principal} from {deletion.Host} (client ID {deletion.ClientId})";
+        return $"deleted at {HistoryGaps.FormatTime(deletion.TimeMs)}{by}";
+    }
+
+    private Finding DescribeMissingTopic(string name)
+    {
+        var finding = NotFound(Subject.Topic(name), cluster.Metadata.Topics.Keys) with
+        {
+            Details = [.. RecentErrors(Subject.Topic(name))],
+        };
+        if (cluster.TopicDeletion is not { } deletion)
+            return finding;
+
+        return finding with
+        {
+            Cause = $"It was {Describe(deletion)}.",
+            Remedy =
+                "Create it again, or restore it from a backup. The history has its partition count and its configs.",
+            Command = cluster.Commands.OfAction("history", "changes", "--topic", name),
+        };
+    }
+
     private Finding DescribeTopic(string name)
     {
         if (cluster.Metadata.Topic(name) is not { } topic)
-            return NotFound(Subject.Topic(name), cluster.Metadata.Topics.Keys) with
-            {
-                Details = [.. RecentErrors(Subject.Topic(name))],
-            };
+            return DescribeMissingTopic(name);
 
         List<string> lines = [];
+        if (cluster.TopicDeletion is { } deletion)
+            lines.Add($"An earlier topic of this name was {Describe(deletion)}.");
         if (cluster.ConfigsOf(name) is { IsEmpty: false } configs)
             lines.Add($"Configs: {string.Join(", ", _shownConfigs.Select(configs.NameAndValue))}");
         lines.AddRange(

@@ -49,5 +49,11 @@ public sealed class BrokerSnapshot(BrokerNode node)
     /// <summary>Null for Apache Kafka.</summary>
     public ActivityReport? Activity { get; set; }
 
+    /// <summary>Null unless <see cref="DiagnosisOptions.KeepsMetrics"/> is set and the page could be read.</summary>
+    public ReadOnlyMemory<byte>? MetricsPage { get; set; }
+
+    /// <summary>Ottla's version. Null for Apache Kafka, and if it could not be read.</summary>
+    public string? Release => Status.Release;
+
     public bool IsNearLimit(StateKind kind) => Status.Limits.Exists(usage => usage.Config == kind.ConfigName);
 }

@@ -7,6 +7,7 @@ using Ottla.Client.Clusters;
 using Ottla.ClusterCopy.Mirroring.Model;
 using Ottla.Configuration.Changes;
 using Ottla.Diagnosis.Findings;
+using Ottla.Diagnosis.History;
 using Ottla.Protocol.Extensions;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
@@ -155,6 +156,9 @@ public sealed class ClusterSnapshot(DiagnosisOptions options, ClusterMetadata me
 
     /// <summary>Only for the topic that the user asked about.</summary>
     internal KeySample? KeySample { get; set; }
+
+    /// <summary>The last deletion of the topic that the user asked about, if the history has one.</summary>
+    internal ChangeRow? TopicDeletion { get; set; }
 
     /// <summary>For some users that were denied a lookup, the operations that ACLs allow them on any topic.</summary>
     public SharedTable<string, AclOperation[]> TopicRightsOfDeniedUsers { get; } = [];

@@ -28,6 +28,9 @@ public sealed record DiagnosisOptions(Commands Commands)
     /// <summary>The bearer token for the brokers' /metrics, which show slow disks.</summary>
     public string? MetricsToken { get; init; }
 
+    /// <summary>Whether the snapshot keeps the metrics that it has read.</summary>
+    public bool KeepsMetrics { get; init; }
+
     /// <summary>The Kafka Connect cluster to check. By default, the brokers report those that they know.</summary>
     public IConnectReporter? Connect { get; init; }
 

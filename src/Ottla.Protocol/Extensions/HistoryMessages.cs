@@ -11,6 +11,9 @@ public static class HistoryMessages
     /// <summary>A broker takes a sample at each multiple of this.</summary>
     public const long SampleIntervalMs = TimeSpan.MillisecondsPerMinute;
 
+    /// <summary>The end of a period that includes the entries of brokers whose clocks are ahead.</summary>
+    public static readonly long EndOfTimeMs = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
+
     public const string TopicType = "Topic";
     public const string GroupType = "Group";
 

@@ -77,10 +77,7 @@ internal sealed partial class PeriodicDiagnosis(ConsoleOptions console, TimeSpan
             TimeoutMs = TimeoutMs,
             MetricsToken = console.MetricsToken,
         };
-        var diagnosis = new RemoteDiagnosis(connection, console.Platform, options)
-        {
-            OnSnapshot = console.PeriodicLags.Record,
-        };
+        var diagnosis = new RemoteDiagnosis(connection, console.Platform, options);
         return diagnosis.Run(stopping);
     }
 

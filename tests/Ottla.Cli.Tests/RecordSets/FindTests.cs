@@ -92,6 +92,7 @@ public sealed class FindTests
               group past: it is past the record (committed offset 2); whether it skipped the record is unknown
             Found 1 record in orders, other.
             Only groups that you may describe are listed.
+            The history of broker 1 is missing: it is turned off.
 
             """,
             (await cluster.Succeed("find", "--topics o.* --filter 4711")).Out

@@ -154,6 +154,8 @@ public sealed class KafkaLoginTests(ConsoleInBrowser console) : IClassFixture<Co
             "overview",
             "quorum",
             "history",
+            "trend",
+            "changes?topic=orders",
             "topics",
             "topics/details",
             "topic?name=orders",

@@ -16,7 +16,7 @@ public sealed class RareStateTests(ConsoleInBrowser console) : IClassFixture<Con
             "/group/buyers",
             "/api/group?*",
             """
-            {"id":"buyers","kind":"share","state":"Stable","assignor":"simple","coordinator":1,"history":[[1,5],[2000,3]],
+            {"id":"buyers","kind":"share","state":"Stable","assignor":"simple","coordinator":1,
              "members":[{"id":"m","client":"shop","host":"/127.0.0.1","partitions":["read-0"]}],
              "partitions":[{"topic":"read","partition":0,"committed":1,"end":4,"lag":3}]}
             """
@@ -28,7 +28,7 @@ public sealed class RareStateTests(ConsoleInBrowser console) : IClassFixture<Con
             "/group/sums",
             "/api/group?*",
             """
-            {"id":"sums","kind":"streams","state":"NotReady","assignor":"sticky","history":[[1,5]],"members":[],
+            {"id":"sums","kind":"streams","state":"NotReady","assignor":"sticky","members":[],
              "partitions":[{"topic":"read","partition":0,"committed":1,"end":4,"lag":3}]}
             """,
             "Reset offsets"

@@ -162,9 +162,5 @@ internal static class ClusterAudits
         new($"{acl.Type}:{acl.Name}", $"{prefix}{acl}", index);
 
     private static Change CredentialChange(string name, string operation, sbyte mechanism) =>
-        new(
-            $"User:{name}",
-            $"{operation} {NameOfMechanism(mechanism)}",
-            name
-        );
+        new($"User:{name}", $"{operation} {NameOfMechanism(mechanism)}", name);
 }

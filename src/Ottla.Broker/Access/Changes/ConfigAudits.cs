@@ -2,7 +2,6 @@ using Ottla.Configuration.Catalogs;
 using Ottla.Configuration.Changes;
 using Ottla.Configuration.Definitions;
 using Ottla.Configuration.Effective;
-using Ottla.Configuration.Sources;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 
@@ -15,8 +14,6 @@ namespace Ottla.Broker.Access.Changes;
 /// </remarks>
 internal static class ConfigAudits
 {
-    public const string Hidden = "[hidden]";
-
     public static ChangeAudit? Of(ApiKey key) =>
         key switch
         {
@@ -26,16 +23,9 @@ internal static class ConfigAudits
             _ => null,
         };
 
-    /// <summary>NAME=VALUE. As in DescribeConfigs, the value of a password or of an unknown config is hidden.</summary>
+    /// <summary>NAME=VALUE, without a secret.</summary>
     public static string FormatSetting(ConfigResourceType type, string name, string? value) =>
-        value is null ? name : $"{name}={HideIfSecret(type, name, value)}";
-
-    public static string? HideIfSecret(ConfigResourceType type, string name, string? value) =>
-        value is null || MayLogValue(type, name) ? value : Hidden;
-
-    /// <summary>Whether a config holds the state of a feature, which changes by itself and can be large.</summary>
-    public static bool IsInternalState(ConfigResourceType type, string name) =>
-        name.StartsWith("ottla.", StringComparison.Ordinal) && !MayLogValue(type, name);
+        value is null ? name : $"{name}={RecordedConfigs.HideIfSecret(type, name, value)}";
 
     public static string FormatResource(ConfigResourceType type, string name) =>
         $"{type}:{(name.Length == 0 ? "<default>" : Quote.Of(name))}";
@@ -128,23 +118,4 @@ internal static class ConfigAudits
 
     private static Change ResourceChange(sbyte type, string name, string detail) =>
         new(FormatResource((ConfigResourceType)type, name), detail, Key: (type, name));
-
-    private static bool MayLogValue(ConfigResourceType type, string name) =>
-        type switch
-        {
-            ConfigResourceType.Topic => TopicConfigs.Catalog.Knows(name),
-            ConfigResourceType.Group => GroupConfigs.Catalog.Knows(name),
-            ConfigResourceType.ClientMetrics => ClientMetricsConfigs.Catalog.Knows(name),
-            ConfigResourceType.BrokerLogger => !Secrets.IsSecret(name),
-            _ => OwnConfigNames.IsDynamic(name) || IsPublicBrokerConfig(ListenerConfigs.BaseNameOf(name)),
-        };
-
-    /// <summary>
-    /// Whether the config is known and not sensitive. URLs are hidden too, because that of an identity provider can
-    /// contain credentials.
-    /// </summary>
-    private static bool IsPublicBrokerConfig(string name) =>
-        BrokerConfigs.Catalog.TryGet(name, out var definition)
-        && !definition.IsSensitive
-        && !name.EndsWith(".url", StringComparison.Ordinal);
 }

@@ -81,15 +81,7 @@ internal sealed class GroupFeature : BrokerFeature
         ];
 
     public override IEnumerable<IMetricSource> MetricSources() =>
-        [
-            new GroupMetrics(
-                Coordinator,
-                Lookups,
-                _node.PublishedMetadata,
-                _node.Settings.Node.Metrics,
-                _node.Host.Time
-            ),
-        ];
+        [new GroupMetrics(Coordinator, Lookups, _node.PublishedMetadata, _node.Settings.Node.Metrics, _node.Host.Time)];
 
     public override void BeforePublish(MetadataImage image, MetadataDelta delta)
     {

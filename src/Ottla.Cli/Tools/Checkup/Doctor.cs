@@ -1,5 +1,7 @@
 using Ottla.Cli.Options;
 using Ottla.Cli.Tools.ClusterAccess;
+using Ottla.Client;
+using Ottla.Client.Admin;
 using Ottla.Diagnosis;
 using Ottla.Diagnosis.Connectors;
 using Ottla.Diagnosis.Findings;
@@ -15,6 +17,9 @@ internal sealed class Doctor : OptionTool
     /// <summary>A smaller timeout is probably meant as seconds.</summary>
     private const int TimeoutMsMin = 1_000;
 
+    /// <summary>A bundle is often made of a sick cluster, and names what has not responded in this time.</summary>
+    private const int BundleTimeoutMs = 10_000;
+
     private readonly Option _server;
     private readonly Option _config;
     private readonly Option _connectUrl;
@@ -23,6 +28,7 @@ internal sealed class Doctor : OptionTool
     private readonly Option _group;
     private readonly Option _timeout;
     private readonly Option _verbose;
+    private readonly Option _bundle;
 
     public Doctor()
     {
@@ -62,6 +68,11 @@ internal sealed class Doctor : OptionTool
                 + "Measuring the progress of groups takes 6000."
         );
         _verbose = Parser.Flag("verbose", "Prints advice and long lists in full, with each finding's rule.");
+        _bundle = Parser.Value(
+            "bundle",
+            "String: file",
+            "Also writes a ZIP archive with the findings, versions, configs, metadata, metrics and history. It has no secret and no record."
+        );
         AddOutputOption();
     }
 
@@ -81,6 +92,10 @@ internal sealed class Doctor : OptionTool
                 $"--timeout {timeoutMs} is invalid: it must be from {TimeoutMsMin} to {int.MaxValue} milliseconds"
             );
 
+        var bundleFile = options.Text(_bundle);
+        if (bundleFile is not null && context.Files.Status(bundleFile) is not null)
+            throw new ToolException($"{bundleFile} already exists. Choose another name for the bundle.");
+
         var properties = Clients.ReadProperties(options.Text(_config), context);
         var connection = Clients.CreateOptionsFrom(servers, properties, context);
         var request = new DiagnosisOptions(new Commands(servers, options.Text(_config)))
@@ -90,12 +105,16 @@ internal sealed class Doctor : OptionTool
             Topic = options.Text(_topic),
             Group = options.Text(_group),
             MetricsToken = context.MetricsToken,
+            KeepsMetrics = bundleFile is not null,
             Connect = options.Text(_connectUrl) is { } url ? CreateConnectMonitor(url, properties, context) : null,
         };
 
-        var findings = await new RemoteDiagnosis(connection, Clients.CreatePlatform(context), request).Run(
-            context.Cancelled
-        );
+        ClusterSnapshot? snapshot = null;
+        var diagnosis = new RemoteDiagnosis(connection, Clients.CreatePlatform(context), request)
+        {
+            OnSnapshot = read => snapshot = read,
+        };
+        var findings = await diagnosis.Run(context.Cancelled);
         var printer = new FindingPrinter(context)
         {
             IsBrief = !options.Has(_verbose) && request is { Topic: null, Group: null },
@@ -105,7 +124,41 @@ internal sealed class Doctor : OptionTool
             printer.Print(finding);
         if (printer.HasShortened && context.IsTerminal)
             context.Out.WriteLine("Add --verbose to see these findings in full.");
+        if (bundleFile is not null)
+            await WriteBundle(bundleFile, connection, findings, snapshot, context);
         return findings.Any(finding => finding.Severity == Severity.Failure) ? 1 : 0;
+    }
+
+    private static async Task WriteBundle(
+        string file,
+        ClientOptions connection,
+        IReadOnlyList<Finding> findings,
+        ClusterSnapshot? snapshot,
+        CliContext context
+    )
+    {
+        context.Flush();
+        using var admin = new AdminClient(
+            connection with
+            {
+                ApiTimeoutMs = BundleTimeoutMs,
+                RequestTimeoutMs = BundleTimeoutMs,
+            },
+            Clients.CreatePlatform(context)
+        );
+        var bundle = new Bundle(admin, context);
+        var archive = await bundle.Build(findings, snapshot);
+        try
+        {
+            context.Files.Replace(Path.GetFullPath(file), archive);
+        }
+        catch (IOException failure)
+        {
+            throw new ToolException($"Cannot write the bundle {file}: {failure.Message}");
+        }
+
+        bundle.Gaps.ForEach(context.Error.WriteLine);
+        context.Error.WriteLine($"Wrote the bundle {file}.");
     }
 
     private static ConnectMonitor CreateConnectMonitor(

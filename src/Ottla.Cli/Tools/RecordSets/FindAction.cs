@@ -1,6 +1,8 @@
 using Ottla.Cli.Options;
 using Ottla.Cli.Terminal;
+using Ottla.Client.Admin;
 using Ottla.Client.Consuming;
+using Ottla.Diagnosis.History;
 using Ottla.Protocol.Primitives;
 using Ottla.RecordSets;
 using Ottla.RecordSets.Reading;
@@ -8,7 +10,9 @@ using Ottla.Runtime.Text;
 
 namespace Ottla.Cli.Tools.RecordSets;
 
-/// <summary>`ottla records find`. It searches every partition that is available, and fails if that is not all.</summary>
+/// <summary>
+/// `ottla records find`. It searches every partition that is available, and fails if that is not all.
+/// </summary>
 /// <remarks>
 /// It reads up to the last stable offsets with read_committed, for which brokers report the aborted records. What
 /// follows is read twice with read_uncommitted: first for <see cref="TransactionOutcomes"/>, then for the matches.
@@ -18,7 +22,12 @@ internal sealed class FindAction(RecordSelection selection, ClusterClients clust
     private const long Latest = -1;
 
     private readonly List<string> _problems = [];
-    private readonly HashSet<string> _topics = [];
+    private readonly Dictionary<string, TopicDescription> _topics = [];
+    private readonly Dictionary<string, SkipCheck> _skipChecks = [];
+    private readonly HistoryQuery _history = new(context.Time);
+
+    /// <summary>Why it is unknown whether some records were skipped.</summary>
+    private readonly HashSet<SkipCheck> _inconclusiveChecks = [];
     private TopicGroups? _groups;
     private string? _firstMissingSchema;
     private long _undecodedCount;
@@ -27,7 +36,8 @@ internal sealed class FindAction(RecordSelection selection, ClusterClients clust
     public async Task Run()
     {
         var topics = await selection.DescribeTopics();
-        _topics.UnionWith(topics.Select(topic => topic.Name));
+        foreach (var topic in topics)
+            _topics[topic.Name] = topic;
         var lookup = await selection.FindRanges(topics);
         try
         {
@@ -52,6 +62,8 @@ internal sealed class FindAction(RecordSelection selection, ClusterClients clust
         );
         if (_matchCount > 0)
             summary.WriteLine("Only groups that you may describe are listed.");
+        foreach (var gap in _inconclusiveChecks.SelectMany(check => check.Gaps.Describe()).Distinct())
+            summary.WriteLine(gap);
         context.Flush();
         if (_problems.Count > 0)
             throw new ToolException($"The result is incomplete. {string.Join(' ', _problems)}");
@@ -133,14 +145,32 @@ internal sealed class FindAction(RecordSelection selection, ClusterClients clust
             if (isMarker || !await matcher.Matches(record, context.Cancelled))
                 return;
             _matchCount++;
-            _groups ??= await TopicGroups.Read(cluster.Admin, _topics, context.Cancelled);
-            var verdicts = _groups
-                .In(new TopicPartition(record.Topic, record.Partition))
-                .Select(position => (position, SkipCheck.Decide(position, record.Offset)));
+            var verdicts = await CompareWithGroups(record);
             var decoded = await selection.Decoder.Decode(record, context.Cancelled);
             progress.Hide();
             printer.Print(decoded.ForDisplay, outcomeOf(record), verdicts);
         }
+    }
+
+    private async Task<List<GroupOutcome>> CompareWithGroups(ConsumedRecord record)
+    {
+        _groups ??= await TopicGroups.Read(cluster.Admin, _topics.Keys.ToHashSet(), context.Cancelled);
+        var positions = _groups.In(new TopicPartition(record.Topic, record.Partition)).ToList();
+        if (positions.Count == 0)
+            return [];
+
+        // The history is read after the offsets, so it has every commit that those show.
+        if (!_skipChecks.TryGetValue(record.Topic, out var check))
+            _skipChecks[record.Topic] = check = await SkipCheck.Read(
+                _history,
+                cluster.Admin,
+                _topics[record.Topic],
+                context
+            );
+        var outcomes = positions.ConvertAll(position => check.Decide(position, record.Offset, record.TimestampMs));
+        if (outcomes.Exists(outcome => outcome.Verdict == GroupVerdict.SkipUnknown))
+            _inconclusiveChecks.Add(check);
+        return outcomes;
     }
 
     private void CountUndecoded(string problem)

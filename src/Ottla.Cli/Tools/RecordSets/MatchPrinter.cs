@@ -21,11 +21,7 @@ internal sealed class MatchPrinter(CliContext context)
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     };
 
-    public void Print(
-        ConsumedRecord record,
-        TransactionOutcome outcome,
-        IEnumerable<(GroupPosition Position, GroupVerdict Verdict)> groups
-    )
+    public void Print(ConsumedRecord record, TransactionOutcome outcome, IEnumerable<GroupOutcome> groups)
     {
         if (context.Format == OutputFormat.Json)
             PrintJson(record, outcome, groups);
@@ -45,7 +41,7 @@ internal sealed class MatchPrinter(CliContext context)
             _ => null,
         };
 
-    private static string Describe(GroupPosition position, GroupVerdict verdict)
+    private static string Describe(GroupPosition position, GroupVerdict verdict, long? jumpedAtMs)
     {
         var offset = $"{(position.IsShareGroup ? "start" : "committed")} offset {position.Offset}";
         return verdict switch
@@ -55,6 +51,10 @@ internal sealed class MatchPrinter(CliContext context)
             GroupVerdict.Ahead when position.IsShareGroup =>
                 $"the record is not behind its {offset}, so it may still be delivered",
             GroupVerdict.Ahead => $"the record is still ahead of it ({offset})",
+            GroupVerdict.MayHaveSkipped =>
+                $"the record may have been skipped by a first commit or a reset at {TypedTime.Format(jumpedAtMs!.Value)} ({offset})",
+            GroupVerdict.NoSkipRecorded =>
+                $"it is past the record ({offset}), and no first commit or reset has passed it",
             _ => $"it is past the record ({offset}); whether it skipped the record is unknown",
         };
     }
@@ -94,11 +94,7 @@ internal sealed class MatchPrinter(CliContext context)
 
     private static string JsonName(string enumName) => JsonNamingPolicy.KebabCaseLower.ConvertName(enumName);
 
-    private void PrintText(
-        ConsumedRecord record,
-        TransactionOutcome outcome,
-        IEnumerable<(GroupPosition Position, GroupVerdict Verdict)> groups
-    )
+    private void PrintText(ConsumedRecord record, TransactionOutcome outcome, IEnumerable<GroupOutcome> groups)
     {
         var output = context.Out;
         output.WriteHeading(
@@ -110,15 +106,11 @@ internal sealed class MatchPrinter(CliContext context)
             output.WriteLine($"  header {UnsafeText.Escape(header.Key)}: {Preview(ToMemory(header.Value))}");
         if (Describe(outcome) is { } transaction)
             output.WriteLine($"  transaction: {transaction}");
-        foreach (var (position, verdict) in groups)
-            output.WriteLine($"  group {UnsafeText.Escape(position.Group)}: {Describe(position, verdict)}");
+        foreach (var (position, verdict, jumpedAtMs) in groups)
+            output.WriteLine($"  group {UnsafeText.Escape(position.Group)}: {Describe(position, verdict, jumpedAtMs)}");
     }
 
-    private void PrintJson(
-        ConsumedRecord record,
-        TransactionOutcome outcome,
-        IEnumerable<(GroupPosition Position, GroupVerdict Verdict)> groups
-    )
+    private void PrintJson(ConsumedRecord record, TransactionOutcome outcome, IEnumerable<GroupOutcome> groups)
     {
         var line = new ArrayBufferWriter<byte>();
         using (var json = new Utf8JsonWriter(line, _jsonOptions))
@@ -148,19 +140,18 @@ internal sealed class MatchPrinter(CliContext context)
         context.Out.WriteLine(Encoding.UTF8.GetString(line.WrittenSpan));
     }
 
-    private static void WriteGroups(
-        Utf8JsonWriter json,
-        IEnumerable<(GroupPosition Position, GroupVerdict Verdict)> groups
-    )
+    private static void WriteGroups(Utf8JsonWriter json, IEnumerable<GroupOutcome> groups)
     {
         json.WriteStartArray("groups");
-        foreach (var (position, verdict) in groups)
+        foreach (var (position, verdict, jumpedAtMs) in groups)
         {
             json.WriteStartObject();
             json.WriteString("group", position.Group);
             if (position.Offset is { } offset)
                 json.WriteNumber("offset", offset.Value);
             json.WriteString("verdict", JsonName(verdict.ToString()));
+            if (jumpedAtMs is { } timeMs)
+                json.WriteNumber("jumpedAt", timeMs);
             json.WriteEndObject();
         }
 

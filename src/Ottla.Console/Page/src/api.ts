@@ -16,7 +16,6 @@ export interface Overview {
 }
 export interface QuorumOutage { summary: string; details: string; downNodes: number[] }
 export interface QuorumStatus { outage?: QuorumOutage; ageMs?: number }
-export interface HistoryPoint { at: number; in?: number; out?: number; lag?: number; isPeriodic?: boolean }
 export interface TopicDetails {
   name: string; messages?: number; retentionMs?: number; retentionBytes?: number; cleanupPolicy?: string; mirror?: string;
 }
@@ -31,7 +30,7 @@ export interface Config { name: string; value?: string; source: string; own: boo
 export interface GroupRow { id: string; state: string; type: string; lag?: number; topics: string[]; members?: number; waitingMs?: number; uncommittedPartitions?: number }
 export interface Member { id: string; instance?: string; client: string; host: string; partitions: string[] }
 export interface Lag { topic: string; partition: number; committed?: number; end?: number; lag?: number; member?: string }
-export interface Group { id: string; kind: 'consumer' | 'share' | 'streams'; state: string; assignor: string; coordinator?: number; members: Member[]; partitions: Lag[]; history: [number, number][]; oldest?: OldestRecord; events?: MemberEvent[]; problem?: string }
+export interface Group { id: string; kind: 'consumer' | 'share' | 'streams'; state: string; assignor: string; coordinator?: number; members: Member[]; partitions: Lag[]; oldest?: OldestRecord; events?: MemberEvent[]; problem?: string }
 export interface ResetRow { topic: string; partition: number; from?: number; to: number }
 export interface Field { text?: string; hex?: string; size: number }
 export interface RecordLine {

@@ -19,6 +19,12 @@ function timeRange({ data: [times] }: uPlot): [number, number] {
   return [Math.min(times[0] ?? last, last - 60), last];
 }
 
+/** Ticks that cover more than half a day show their date instead of the seconds. */
+function timeLabels(seconds: number[]): string[] {
+  const showsDate = seconds.at(-1)! - seconds[0]! > 12 * 3600;
+  return seconds.map(value => when(value * 1000)).map(time => showsDate ? time.slice(5, 16) : time.slice(11));
+}
+
 export function Lines({ times, lines, format }: ChartProps) {
   const place = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot>(undefined);
@@ -40,7 +46,7 @@ export function Lines({ times, lines, format }: ChartProps) {
       cursor: { show: false },
       scales: { x: { range: timeRange }, y: { range: (_, __, most) => [0, Math.max(10, (most ?? 0) * 1.1)] } },
       axes: [
-        { ...axis, size: 28, space: 90, values: (_, values) => values.map(value => when(value * 1000).slice(11)) },
+        { ...axis, size: 28, space: 90, values: (_, values) => timeLabels(values) },
         { ...axis, size: 80, values: (_, values) => values.map(value => format(value)) },
       ],
       series: [{}, ...lines.map((_, at): uPlot.Series => ({

@@ -1,11 +1,12 @@
 import { useState } from 'preact/hooks';
 import { change, type Group, type Lag, type Member, post, type ResetRow, url, useData } from '../api';
-import { ChartCard } from '../chart-card';
+import { Changes } from '../history/changes';
+import { LagChart } from '../history/lag-chart';
 import { useDesk } from '../desk';
 import { MemberEvents } from '../findings/event-lists';
 import { messagePath } from '../findings/finding-card';
 import { FindingsOf } from '../findings/findings';
-import { count, duration, number, shortenNames, when } from '../format';
+import { count, duration, number, shortenNames } from '../format';
 import { Dialog, Field, Figure, Shown } from '../parts';
 import { useRights } from '../rights';
 import { go, Link, topicPath } from '../router';
@@ -44,7 +45,7 @@ export function GroupPage({ id }: { id: string }) {
             value={<Link to={messagePath(data.oldest.topic, data.oldest.partition, data.oldest.offset)}>{duration(data.oldest.waitingMs)}</Link>} />}
           <Figure name="Members" value={number(data.members.length)} />
         </dl>
-        {data.history[0] && <ChartCard caption={`Lag since ${when(data.history[0][0])}`} times={data.history.map(point => point[0])} lines={[data.history.map(point => point[1])]} format={number} />}
+        <LagChart key={id} group={id} lag={isKnown && hasOffsets ? lag : undefined} at={group.at} />
         {deleted && <Dialog danger title={`Delete the offset of ${deleted.topic}-${deleted.partition}?`} action="Delete" onClose={close}
           onSubmit={() => change('group/forget', { id, topic: deleted.topic, partition: deleted.partition })}>
           <p>The committed offset is {number(deleted.committed)}. Without it, the group's next consumer starts according to <code>auto.offset.reset</code>, and may skip or repeat messages.</p>
@@ -78,6 +79,7 @@ export function GroupPage({ id }: { id: string }) {
         {data.kind === 'share' && <><h2>Configs</h2><Configs kind="group" of={id} hidden={/^(consumer|streams)\./} /></>}
       </>;
     }}</Shown>
+    <Changes subject={{ group: id }} />
   </>;
 }
 

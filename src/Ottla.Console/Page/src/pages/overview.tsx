@@ -7,7 +7,7 @@ import { Figure, Shown } from '../parts';
 import { useRights } from '../rights';
 import { Link } from '../router';
 import { BrokerTable } from './brokers';
-import { History } from './history';
+import { ClusterCharts } from '../history/cluster-charts';
 import { Quorum } from './quorum';
 import { DamageHistory } from './damage-history';
 
@@ -44,7 +44,7 @@ export function OverviewPage() {
     {Boolean(data.silenced) && <p class="lead">ottla.doctor.silence hides {count(data.silenced ?? 0, 'warning')}.</p>}
     <NotChecked lines={data.notChecked} />
     <DamageHistory lines={data.damageHistory} />
-    <History hasThroughput={hasThroughput} />
+    <ClusterCharts hasThroughput={hasThroughput} />
     {data.topics === 0 && <section class="card">
       <h2>Create your first topic</h2>
       <p>A topic is a log that programs write to and read from. <Link to="/topics">Create one here</Link>, or in a terminal:</p>

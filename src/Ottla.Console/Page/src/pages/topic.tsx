@@ -4,6 +4,8 @@ import { RecentUsers } from '../clients/recent-users';
 import { useDesk } from '../desk';
 import { FindingMark, FindingsOf } from '../findings/findings';
 import { bytes, number } from '../format';
+import { Changes } from '../history/changes';
+import { TopicHistory } from '../history/topic-history';
 import { Badge, Dialog, Field, Figure, Shown } from '../parts';
 import { useRights } from '../rights';
 import { go, groupPath, Link, topicPath } from '../router';
@@ -16,7 +18,7 @@ import { Segments } from './segments';
 
 const SchemasTopic = '_schemas';
 
-const tabs = [['records', 'Messages'], ['partitions', 'Partitions'], ['groups', 'Groups'], ['segments', 'Segments'], ['configs', 'Configs']] as const;
+const tabs = [['records', 'Messages'], ['partitions', 'Partitions'], ['groups', 'Groups'], ['segments', 'Segments'], ['configs', 'Configs'], ['history', 'History']] as const;
 
 export function TopicPage({ name, tab: requested }: { name: string; tab: string }) {
   const tab = requested || 'records';
@@ -46,8 +48,9 @@ export function TopicPage({ name, tab: requested }: { name: string; tab: string 
         </dl>
       </div>
       {tab === 'records' ? <Records topic={name} partitions={partitions.length} /> : tab === 'groups' ? <Readers topic={name} />
-        : tab === 'segments' ? <Segments topic={name} /> : tab === 'configs' ? <Configs kind="topic" of={name} /> : <Partitions topic={name} partitions={partitions} reload={topic.reload} />}
+        : tab === 'history' ? <TopicHistory topic={name} /> : tab === 'segments' ? <Segments topic={name} /> : tab === 'configs' ? <Configs kind="topic" of={name} /> : <Partitions topic={name} partitions={partitions} reload={topic.reload} />}
     </>}</Shown>
+    {topic.error && !topic.data && <Changes subject={{ topic: name }} />}
   </>;
 }
 
