@@ -19,6 +19,9 @@ internal static class TicketsCluster
             $"ottla topics {Server} --create --topic customers --partitions 3 --config cleanup.policy=compact --config max.compaction.lag.ms=86400000"
         );
 
+        await reader.Does($"ottla topics {Server} --create --topic sessions");
+        await reader.Does($"ottla topics {Server} --delete --topic sessions");
+
         var today = new DateTimeOffset(DateTime.UtcNow.Date, TimeSpan.Zero);
         string[] lines =
         [

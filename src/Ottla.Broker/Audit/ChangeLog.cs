@@ -1,11 +1,13 @@
 using Microsoft.Extensions.Logging;
-using Ottla.Broker.History;
 using Ottla.Configuration.Definitions;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Platform;
 using Ottla.Security;
 
 namespace Ottla.Broker.Audit;
+
+/// <summary>The range of the metadata log in which a request's change lies, if it has made one.</summary>
+internal readonly record struct MetadataRange(Offset From, Offset To);
 
 /// <summary>
 /// Reports who has requested a change: each item to the audit log and the history, and one line of text for the
@@ -22,8 +24,8 @@ internal sealed partial class ChangeLog(ILoggerFactory logs, AuditLog? audit, Fu
 
     private readonly ILogger _log = logs.CreateLogger(LogSink.AdminRequestsCategory);
 
-    /// <summary>Null if the node keeps no history. Set before the first connection is accepted.</summary>
-    public HistoryRecorder? History { get; set; }
+    /// <summary>Gets the items for the history. Set before the first connection is accepted.</summary>
+    public Action<ApiKey, IEnumerable<AuditEvent>, MetadataRange>? OnApplied { get; set; }
 
     /// <summary>The end of the committed metadata. The caller reads it before a change.</summary>
     public Offset MetadataEnd => metadataEnd();
@@ -40,7 +42,7 @@ internal sealed partial class ChangeLog(ILoggerFactory logs, AuditLog? audit, Fu
             return;
 
         var applied = changes.Where(change => MayBeApplied(change) && !IsPurgeOfStreams(change));
-        History?.Add(api, applied, new MetadataRange(metadataEndBefore, MetadataEnd));
+        OnApplied?.Invoke(api, applied, new MetadataRange(metadataEndBefore, MetadataEnd));
         if (audit is { HasOwnFile: false })
             return;
 

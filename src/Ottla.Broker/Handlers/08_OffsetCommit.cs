@@ -1,4 +1,3 @@
-using Ottla.Broker.Access.Changes;
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Importing;
 using Ottla.Broker.Net;

@@ -1,13 +1,11 @@
+using Ottla.Broker.Audit;
 using Ottla.Configuration.Definitions;
-using Ottla.Coordination.Offsets;
+using Ottla.Coordination.Groups;
 using Ottla.Protocol.Extensions;
 using Ottla.Protocol.Primitives;
 using Ottla.Security;
 
 namespace Ottla.Broker.History;
-
-/// <summary>The range of the metadata log in which a request's change lies, if it has made one.</summary>
-internal readonly record struct MetadataRange(Offset From, Offset To);
 
 /// <summary>Converts audit events and commits into entries of the history, with texts of a bounded length.</summary>
 internal static class HistoryEntries

@@ -8,19 +8,27 @@ using Ottla.Runtime.Files;
 namespace Ottla.Broker.History;
 
 /// <summary>Where a frame's payload lies.</summary>
-internal readonly record struct HistoryFrame(string Path, long TimeMs, long Position, int Length, uint Crc);
+internal readonly record struct HistoryFrame(string Path, long TimeMs, long Position, int Length, uint Crc)
+{
+    /// <summary>Whether bytes before it were skipped, because they are no frame.</summary>
+    public bool FollowsDamage { get; init; }
+
+    /// <summary>Whether it is the empty frame with which its file begins.</summary>
+    public bool IsStart => Position == HistoryFile.HeaderBytes;
+}
 
 /// <summary>The frames of one file of the history.</summary>
 /// <remarks>
 /// A frame has its payload's length, a time, the payload's CRC-32C and that of these 16 bytes. The payload is a byte
-/// with its format, and a <see cref="HistoryBody"/>. A damaged payload costs one frame, and a damaged header the rest
-/// of the file. The first frame has an empty body, and gives the time at which the file was begun.
+/// with its format, and a <see cref="HistoryBody"/>. Behind damage, reading continues at the next valid header. The
+/// first frame has an empty body, and gives the time at which the file was begun.
 /// </remarks>
 /// <param name="IsWhole">Whether the frames reach the end of the file.</param>
 internal sealed record HistoryFile(List<HistoryFrame> Frames, bool IsWhole)
 {
-    private const int HeaderBytes = 20;
+    public const int HeaderBytes = 20;
     private const int CheckedBytes = 16;
+    private const int SearchWindowBytes = 512;
     private const byte PlainFormat = 0;
     private const byte ZLibFormat = 1;
 
@@ -63,9 +71,9 @@ internal sealed record HistoryFile(List<HistoryFrame> Frames, bool IsWhole)
         {
             using var file = files.Open(path, OpenFor.Reading);
             var (position, end) = (0L, file.Length);
-            while (frames.Count < framesMax && ReadHeader(file, path, position, end) is { } frame)
+            while (frames.Count < framesMax && position < end && FindFrame(file, path, position, end) is { } frame)
             {
-                frames.Add(frame);
+                frames.Add(frame with { FollowsDamage = frame.Position != position + HeaderBytes });
                 position = frame.Position + frame.Length;
             }
 
@@ -93,11 +101,24 @@ internal sealed record HistoryFile(List<HistoryFrame> Frames, bool IsWhole)
         }
     }
 
-    private static HistoryFrame? ReadHeader(IStorageFile file, string path, long position, long end)
+    private static HistoryFrame? FindFrame(IStorageFile file, string path, long position, long end)
     {
-        Span<byte> header = stackalloc byte[HeaderBytes];
-        if (file.ReadFully(position, header) < HeaderBytes)
-            return null;
+        Span<byte> window = stackalloc byte[SearchWindowBytes];
+        for (; position + HeaderBytes < end; position += SearchWindowBytes - HeaderBytes + 1)
+        {
+            var count = file.ReadFully(position, window);
+            for (var start = 0; start + HeaderBytes <= count; start++)
+            {
+                if (ParseHeader(window[start..], path, position + start, end) is { } frame)
+                    return frame;
+            }
+        }
+
+        return null;
+    }
+
+    private static HistoryFrame? ParseHeader(ReadOnlySpan<byte> header, string path, long position, long end)
+    {
         if (Crc32C.Compute(header[..CheckedBytes]) != BinaryPrimitives.ReadUInt32BigEndian(header[CheckedBytes..]))
             return null;
 

@@ -1,4 +1,5 @@
-using Ottla.Coordination.Offsets;
+using Ottla.Broker.Audit;
+using Ottla.Coordination.Groups;
 using Ottla.Protocol.Extensions;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Capacity;

@@ -78,21 +78,22 @@ internal sealed class HistorySeries(IFileSystem files, string directory, string 
             var file = HistoryFile.Scan(files, PathOf(part));
             if (part.Number != expectedNumber)
                 lack ??= expectedNumber == 0 ? GapCause.Dropped : GapCause.Damaged;
-            if (file.Frames is [var first, ..] && lack is { } cause)
+            foreach (var frame in file.Frames)
             {
-                contents.Gaps.Add(
-                    new()
-                    {
-                        Cause = cause,
-                        FromMs = lastMs,
-                        ToMs = first.TimeMs,
-                    }
-                );
-                lack = null;
+                lack ??= frame.FollowsDamage ? GapCause.Damaged : null;
+                if (lack is { } cause)
+                    contents.Gaps.Add(
+                        new()
+                        {
+                            Cause = cause,
+                            FromMs = lastMs,
+                            ToMs = frame.TimeMs,
+                        }
+                    );
+                (lack, lastMs) = (null, frame.TimeMs);
             }
 
-            contents.Frames.AddRange(file.Frames.Skip(1));
-            lastMs = file.Frames is [.., var newest] ? newest.TimeMs : lastMs;
+            contents.Frames.AddRange(file.Frames.Where(static frame => !frame.IsStart));
             lack ??= file.IsWhole ? null : GapCause.Damaged;
             expectedNumber = part.Number + 1;
         }
@@ -114,7 +115,7 @@ internal sealed class HistorySeries(IFileSystem files, string directory, string 
     public HistoryFrame? FindLastFrame()
     {
         var scanned = Enumerable.Reverse(List()).Select(part => HistoryFile.Scan(files, PathOf(part)).Frames);
-        return scanned.FirstOrDefault(static frames => frames.Count > 1)?[^1];
+        return scanned.FirstOrDefault(static frames => frames is [.., { IsStart: false }])?[^1];
     }
 
     /// <summary>The caller stores the list again once it has succeeded.</summary>

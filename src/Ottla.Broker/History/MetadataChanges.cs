@@ -1,6 +1,6 @@
 using System.Globalization;
-using Ottla.Broker.Access.Changes;
-using Ottla.Configuration.Catalogs;
+using Ottla.Broker.Audit;
+using Ottla.Configuration.Effective;
 using Ottla.Metadata.Image;
 using Ottla.Protocol.Extensions;
 using Ottla.Runtime.Text;
@@ -59,7 +59,7 @@ internal sealed class MetadataChanges(MetadataImage image, MetadataDelta delta, 
         where !RecordedConfigs.IsInternalState(resource.Type, name)
         select Change(
             ChangeKind.Config,
-            ConfigAudits.FormatResource(resource.Type, resource.Name),
+            AuditNames.OfConfigs(resource.Type, resource.Name),
             name,
             RecordedConfigs.HideIfSecret(resource.Type, name, before.GetValueOrDefault(name)),
             RecordedConfigs.HideIfSecret(resource.Type, name, after.GetValueOrDefault(name))
@@ -92,7 +92,7 @@ internal sealed class MetadataChanges(MetadataImage image, MetadataDelta delta, 
             yield return Change(
                 ChangeKind.User,
                 $"User:{user.User}",
-                ClusterAudits.NameOfMechanism(user.Mechanism),
+                AuditNames.OfMechanism(user.Mechanism),
                 old is null ? null : RecordedConfigs.Hidden,
                 current is null ? null : RecordedConfigs.Hidden
             );
@@ -114,13 +114,7 @@ internal sealed class MetadataChanges(MetadataImage image, MetadataDelta delta, 
             {
                 var (old, current) = (ValueOf(before, name), ValueOf(after, name));
                 if (old != current)
-                    yield return Change(
-                        ChangeKind.Quota,
-                        ConfigAudits.FormatQuotaEntity(entity.Parts),
-                        name,
-                        old,
-                        current
-                    );
+                    yield return Change(ChangeKind.Quota, AuditNames.OfQuotas(entity.Parts), name, old, current);
             }
         }
 

@@ -5,7 +5,6 @@ using Ottla.Client.Clusters;
 using Ottla.Console.Clusters;
 using Ottla.Console.Http;
 using Ottla.Diagnosis;
-using Ottla.Diagnosis.Snapshots;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Console.Groups;

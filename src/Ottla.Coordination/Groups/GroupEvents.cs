@@ -1,5 +1,3 @@
-using Ottla.Coordination.Offsets;
-
 namespace Ottla.Coordination.Groups;
 
 /// <summary>

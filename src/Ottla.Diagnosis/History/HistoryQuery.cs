@@ -2,9 +2,9 @@ using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Client.Clusters;
 using Ottla.Client.Connections;
-using Ottla.Diagnosis.Gathering;
 using Ottla.Protocol.Extensions;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime;
 
 namespace Ottla.Diagnosis.History;
 
@@ -17,9 +17,11 @@ public sealed class HistoryQuery(TimeProvider time)
     private const int TimeoutMs = 10_000;
 
     /// <summary>
-    /// Each such request adds an error to the log of a Kafka broker, so it is not repeated for a while.
+    /// Each request adds an error to the log of a Kafka broker, so it is not repeated for a while.
     /// </summary>
-    private readonly RecentDenials _brokersWithoutHistory = new(time);
+    private static readonly TimeSpan _refusalLifetime = TimeSpan.FromMinutes(10);
+
+    private readonly SharedTable<int, long> _refusedAtByBroker = new();
 
     /// <exception cref="BrokerException">The brokers cannot be listed.</exception>
     public async Task<IReadOnlyList<BrokerHistory>> Run(
@@ -59,7 +61,10 @@ public sealed class HistoryQuery(TimeProvider time)
 
     private async Task<HistoryBody> Send(AdminClient admin, int broker, byte[] message, CancellationToken cancellation)
     {
-        if (_brokersWithoutHistory.Contains($"{broker}"))
+        if (
+            _refusedAtByBroker.TryGetValue(broker, out var refusedAt)
+            && time.GetElapsedTime(refusedAt) < _refusalLifetime
+        )
             return Missing(broker, GapCause.Unsupported);
 
         using var timeout = new CancellationTokenSource(TimeSpan.FromMilliseconds(TimeoutMs), time);
@@ -78,7 +83,7 @@ public sealed class HistoryQuery(TimeProvider time)
         }
         catch (BrokerException failure) when (ServiceCalls.WasClosed(failure) || failure.Code.IsDenial())
         {
-            _brokersWithoutHistory.Record($"{broker}", isDenied: true);
+            _refusedAtByBroker[broker] = time.GetTimestamp();
             return Missing(broker, GapCause.Unsupported);
         }
         catch (Exception failure) when (failure is BrokerException or OperationCanceledException)

@@ -1,8 +1,8 @@
+using Ottla.Broker.Audit;
 using Ottla.Protocol.Acls;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Security.Authorization;
-using Ottla.Security.Sasl;
 
 namespace Ottla.Broker.Access.Changes;
 
@@ -155,12 +155,9 @@ internal static class ClusterAudits
             }
         );
 
-    public static string NameOfMechanism(sbyte mechanism) =>
-        mechanism == ScramHash.Sha512.Code ? "SCRAM-SHA-512" : "SCRAM-SHA-256";
-
     private static Change AclChange(int index, AclRule acl, string prefix = "") =>
         new($"{acl.Type}:{acl.Name}", $"{prefix}{acl}", index);
 
     private static Change CredentialChange(string name, string operation, sbyte mechanism) =>
-        new($"User:{name}", $"{operation} {NameOfMechanism(mechanism)}", name);
+        new($"User:{name}", $"{operation} {AuditNames.OfMechanism(mechanism)}", name);
 }

@@ -1,6 +1,5 @@
-using Ottla.Configuration.Catalogs;
+using Ottla.Broker.Audit;
 using Ottla.Configuration.Changes;
-using Ottla.Configuration.Definitions;
 using Ottla.Configuration.Effective;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
@@ -26,9 +25,6 @@ internal static class ConfigAudits
     /// <summary>NAME=VALUE, without a secret.</summary>
     public static string FormatSetting(ConfigResourceType type, string name, string? value) =>
         value is null ? name : $"{name}={RecordedConfigs.HideIfSecret(type, name, value)}";
-
-    public static string FormatResource(ConfigResourceType type, string name) =>
-        $"{type}:{(name.Length == 0 ? "<default>" : Quote.Of(name))}";
 
     private static ChangeAudit AuditOfAlterConfigs() =>
         ChangeAudit.Of<AlterConfigsRequest, AlterConfigsResponse>(
@@ -87,7 +83,7 @@ internal static class ConfigAudits
             response =>
                 from entry in response.Entries
                 select new ChangeResult(
-                    FormatQuotaEntity(entry.Entity.Select(part => (part.EntityType, part.EntityName))),
+                    AuditNames.OfQuotas(entry.Entity.Select(part => (part.EntityType, part.EntityName))),
                     entry.ErrorCode
                 )
         );
@@ -96,7 +92,7 @@ internal static class ConfigAudits
     {
         foreach (var entry in request.Entries)
         {
-            var entity = FormatQuotaEntity(entry.Entity.Select(part => (part.EntityType, part.EntityName)));
+            var entity = AuditNames.OfQuotas(entry.Entity.Select(part => (part.EntityType, part.EntityName)));
             foreach (var quota in entry.Ops)
             {
                 var detail = quota.Remove ? $"Delete {quota.Key}" : $"Set {quota.Key}={quota.Value}";
@@ -105,17 +101,6 @@ internal static class ConfigAudits
         }
     }
 
-    /// <summary>
-    /// Formats a quota entity, such as <c>Quota:client-id=app,user=alice</c>. The parts are sorted, so that the request
-    /// and the response yield the same key.
-    /// </summary>
-    public static string FormatQuotaEntity(IEnumerable<(string Type, string? Name)> parts) =>
-        "Quota:"
-        + string.Join(
-            ',',
-            parts.Select(part => $"{part.Type}={part.Name ?? "<default>"}").Order(StringComparer.Ordinal)
-        );
-
     private static Change ResourceChange(sbyte type, string name, string detail) =>
-        new(FormatResource((ConfigResourceType)type, name), detail, Key: (type, name));
+        new(AuditNames.OfConfigs((ConfigResourceType)type, name), detail, Key: (type, name));
 }

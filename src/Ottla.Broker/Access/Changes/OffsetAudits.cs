@@ -1,3 +1,4 @@
+using Ottla.Broker.Handlers;
 using Ottla.Configuration.Definitions;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;

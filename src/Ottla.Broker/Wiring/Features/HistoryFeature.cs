@@ -29,7 +29,7 @@ internal sealed class HistoryFeature : BrokerFeature
             host.Time
         );
         groups.Coordinator.Events.OnJump = Recorder.Add;
-        node.Security.Changes.History = Recorder;
+        node.Security.Changes.OnApplied = Recorder.Add;
     }
 
     public HistoryRecorder Recorder { get; }

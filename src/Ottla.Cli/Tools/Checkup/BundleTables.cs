@@ -1,9 +1,9 @@
 using Ottla.Cli.Formatters;
 using Ottla.Client.Admin;
-using Ottla.Configuration.Catalogs;
 using Ottla.Diagnosis.Snapshots;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Text;
+using RecordedConfigs = Ottla.Configuration.Effective.RecordedConfigs;
 using StoredType = Ottla.Configuration.Effective.ConfigResourceType;
 
 namespace Ottla.Cli.Tools.Checkup;

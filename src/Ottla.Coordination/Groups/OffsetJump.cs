@@ -1,6 +1,6 @@
 using Ottla.Protocol.Primitives;
 
-namespace Ottla.Coordination.Offsets;
+namespace Ottla.Coordination.Groups;
 
 /// <summary>A commit that may have passed records which the group has not read: its first one, or a reset.</summary>
 /// <param name="From">Null for the group's first commit in the partition.</param>

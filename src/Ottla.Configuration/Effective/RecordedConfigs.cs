@@ -1,7 +1,7 @@
-using Ottla.Configuration.Effective;
+using Ottla.Configuration.Catalogs;
 using Ottla.Configuration.Sources;
 
-namespace Ottla.Configuration.Catalogs;
+namespace Ottla.Configuration.Effective;
 
 /// <summary>Decides which values of configs may be recorded in the audit log, the history or a bundle.</summary>
 public static class RecordedConfigs

@@ -2,14 +2,14 @@ using System.Runtime.CompilerServices;
 using Ottla.Broker.Net;
 using Ottla.Protocol.Messages;
 
-namespace Ottla.Broker.Access.Changes;
+namespace Ottla.Broker.Handlers;
 
 /// <summary>Distinguishes an offset reset from a consumer's regular commits. Thread-safe.</summary>
 /// <remarks>
-/// The audit log records resets, but not regular commits. A reset is an OffsetCommit without a generation or member
-/// epoch. A consumer with manually assigned partitions sends the same request, but keeps sending it. So only the first
-/// 10 commits of a series count as resets. A series is the commits of one connection for one group that are less than 2
-/// minutes apart.
+/// The audit log and the history record resets, but not regular commits. A reset is an OffsetCommit without a
+/// generation or member epoch. A consumer with manually assigned partitions sends the same request, but keeps sending
+/// it. So only the first 10 commits of a series count as resets. A series is the commits of one connection for one
+/// group that are less than 2 minutes apart.
 /// </remarks>
 internal sealed class ResetDetector(TimeProvider time)
 {
