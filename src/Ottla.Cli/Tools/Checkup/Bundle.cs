@@ -91,7 +91,7 @@ internal sealed class Bundle(AdminClient admin, CliContext context)
             admin,
             new()
             {
-                ToMs = nowMs,
+                ToMs = HistoryMessages.EndOfTimeMs,
                 WantsChanges = true,
                 WantsJumps = true,
             },

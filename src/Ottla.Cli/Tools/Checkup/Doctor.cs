@@ -81,6 +81,8 @@ internal sealed class Doctor : OptionTool
     protected override string Purpose =>
         "Explains what is wrong with a cluster, its clients and its groups. Changes nothing.";
 
+    protected override bool IsReadOnly(ParsedOptions options) => true;
+
     protected override async Task<int> Run(ParsedOptions options, CliContext context)
     {
         options.Require(_server);

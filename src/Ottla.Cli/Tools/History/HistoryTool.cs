@@ -126,10 +126,13 @@ internal sealed class HistoryTool : CommandTool
         if (from > until)
             throw new ToolException($"--from {TypedTime.Format(from)} is after --until {TypedTime.Format(until)}.");
 
+        // A broker whose clock is ahead has recorded changes in what is the future here.
+        var isOpenEnded = command.Command == _changes && !command.Has(_until);
+        var untilMs = Math.Min(until.ToUnixTimeMilliseconds(), now.ToUnixTimeMilliseconds());
         return new HistoryRequestBody
         {
             FromMs = Math.Max(0, from.ToUnixTimeMilliseconds()),
-            ToMs = Math.Min(until.ToUnixTimeMilliseconds(), now.ToUnixTimeMilliseconds()),
+            ToMs = isOpenEnded ? HistoryMessages.EndOfTimeMs : untilMs,
             Topic = command.Text(_topic),
             Group = command.Text(_group),
             WantsChanges = command.Command == _changes,
