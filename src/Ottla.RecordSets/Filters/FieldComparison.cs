@@ -27,6 +27,11 @@ internal sealed class FieldComparison(string field, string[] path, string op, st
     private readonly DateTimeOffset? _operandTime = FilterTime.Parse(operand);
     private readonly bool _isUnquotedUuid = !isQuoted && Guid.TryParseExact(operand, "D", out _);
 
+    private readonly MemberSearch? _memberSearch = MatchesMissingField(op, operand, isQuoted)
+        ? null
+        : MemberSearch.For(path);
+    private Predicate<string?>? _matchesText;
+
     /// <summary>Whether the operator is `~` or `!~`.</summary>
     private bool IsSubstringTest => op[^1] == '~';
 
@@ -48,8 +53,14 @@ internal sealed class FieldComparison(string field, string[] path, string op, st
         return isNegated ? !matches : matches;
     }
 
-    private bool MatchesKeyOrValue(ReadOnlyMemory<byte>? bytes) =>
-        path.Length == 0 && IsSubstringTest ? Contains(bytes, _operandBytes) : MatchesText(FindJsonValue(bytes));
+    private bool MatchesKeyOrValue(ReadOnlyMemory<byte>? bytes)
+    {
+        if (path.Length == 0 && IsSubstringTest)
+            return Contains(bytes, _operandBytes);
+        if (bytes is { } json && _memberSearch?.MayPass(json.Span, _matchesText ??= MatchesText) == false)
+            return false;
+        return MatchesText(FindJsonValue(bytes));
+    }
 
     /// <summary>
     /// Tests the headers with the filter's name. It may occur several times, and one match is enough. An absent header
@@ -70,16 +81,15 @@ internal sealed class FieldComparison(string field, string[] path, string op, st
         return !isPresent && MatchesText(null);
     }
 
+    /// <summary>A missing field equals only the unquoted operand null.</summary>
+    private static bool MatchesMissingField(string op, string operand, bool isQuoted) =>
+        op is "=" or "!=" && !isQuoted && operand == "null";
+
     /// <summary>Applies the operator without its negation.</summary>
     private bool MatchesText(string? actual)
     {
-        // A missing field equals only the unquoted operand null.
         if (actual is null)
-        {
-            var isEqualityTest = op is "=" or "!=";
-            return isEqualityTest && !isQuoted && operand == "null";
-        }
-
+            return MatchesMissingField(op, operand, isQuoted);
         if (IsSubstringTest)
             return actual.Contains(operand, StringComparison.OrdinalIgnoreCase);
         var order = CompareWithOperand(actual);
