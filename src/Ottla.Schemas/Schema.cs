@@ -106,6 +106,10 @@ public abstract class Schema
     /// <exception cref="SchemaException">There is no such type.</exception>
     public virtual Schema ForMessage(string? name) => this;
 
+    /// <summary>The same schema for the Protobuf message type that a registered payload has.</summary>
+    /// <exception cref="InvalidDataException">The payload does not match the schema.</exception>
+    public virtual Schema ForTypeOf(ReadOnlySpan<byte> payload) => this;
+
     private protected abstract void Compare(Schema writer, Comparison comparison);
 
     private protected abstract byte[] Encode(JsonElement value);

@@ -274,8 +274,6 @@ internal sealed class RecordSearch(
             if (reader.RecreatedTopic is not null)
                 OnTopicRecreated(isLive);
 
-            // Taken before the records are written, because a slow browser is no stall of the cluster.
-            var stalledFor = isLive ? TimeSpan.Zero : reader.StalledFor;
             foreach (var record in records)
             {
                 _scannedRecords++;
@@ -291,6 +289,7 @@ internal sealed class RecordSearch(
 
             if (time.GetElapsedTime(_lastReportAt) < _progressInterval)
                 continue;
+            var stalledFor = isLive ? TimeSpan.Zero : reader.StalledFor;
             if (!writer.IsForDisplay && remaining.Count > 0 && stalledFor > _exportStallTimeout)
                 throw SearchResultWriter.IncompleteExport(
                     $"No Fetch response for {NameList.Of(remaining.Keys)}.",

@@ -87,11 +87,16 @@ public sealed record ExportedRecord(ConsumedRecord Record, RecordLabels Labels, 
     {
         if (!line.TryGetProperty(name, out var member))
             return null;
-        if (member.ValueKind != JsonValueKind.Number || !member.TryGetInt64(out var number))
+        // Data frame libraries write 5 as 5.0.
+        if (
+            member.ValueKind != JsonValueKind.Number
+            || !member.TryGetDecimal(out var number)
+            || !decimal.IsInteger(number)
+        )
             throw new InvalidDataException($"\"{name}\" must be an integer");
         if (number < least || number > most)
             throw new InvalidDataException($"\"{name}\" must be between {least} and {most}");
-        return number;
+        return (long)number;
     }
 
     private static RecordHeader[] ReadHeaders(JsonElement headers)

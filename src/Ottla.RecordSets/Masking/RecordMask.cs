@@ -78,9 +78,10 @@ public sealed class RecordMask(
     {
         var registered = await registry.Find(framed, cancellation).ConfigureAwait(false)
             ?? throw new InvalidDataException($"the schema registry does not have its schema {framed.Id}");
-        var json = registered.Schema.ToJson(framed.Payload.Span, isRegistered: true);
+        var schema = registered.Schema.ForTypeOf(framed.Payload.Span);
+        var json = schema.ToJson(framed.Payload.Span, isRegistered: true);
         var masked = new JsonMask(json, pseudonyms).Apply(named);
-        var payload = registered.Schema.FromJson(masked, schemaId: 0).AsSpan(SchemaId.IdBytes);
+        var payload = schema.FromJson(masked, schemaId: 0).AsSpan(SchemaId.IdBytes);
 
         // The stored bytes are longer than the payload by an ID in front, or shorter by the indexes in a header.
         var prefixBytes = stored.Length - framed.Payload.Length;

@@ -15,14 +15,12 @@ public sealed class RangeReader
     private readonly TimeProvider _time;
     private readonly bool _isLive;
     private readonly Dictionary<TopicPartition, OffsetRange> _remaining;
-    private long _lastProgressAt;
 
     /// <param name="isLive">Whether to ignore the ends of the ranges, and follow new records.</param>
     public RangeReader(Consumer consumer, IEnumerable<OffsetRange> ranges, bool isLive, TimeProvider time)
     {
         (_consumer, _time, _isLive) = (consumer, time, isLive);
         _remaining = ranges.Where(range => isLive || range.Length > 0).ToDictionary(range => range.Partition);
-        _lastProgressAt = time.GetTimestamp();
         if (_remaining.Count > 0)
             consumer.Assign(
                 _remaining.ToDictionary(entry => entry.Key, entry => (StartAt?)StartAt.At(entry.Value.From))
@@ -32,8 +30,8 @@ public sealed class RangeReader
     /// <summary>The offsets that no poll has returned yet. A finished partition is absent.</summary>
     public IReadOnlyDictionary<TopicPartition, OffsetRange> Remaining => _remaining;
 
-    /// <summary>The time since any partition has advanced.</summary>
-    public TimeSpan StalledFor => _time.GetElapsedTime(_lastProgressAt);
+    /// <summary>How long polls have waited since any partition advanced. A slow caller does not count.</summary>
+    public TimeSpan StalledFor { get; private set; }
 
     /// <summary>A topic that was deleted and created again while it was read, or null.</summary>
     public string? RecreatedTopic { get; private set; }
@@ -41,7 +39,9 @@ public sealed class RangeReader
     /// <summary>Returns the next records, or none after a short wait.</summary>
     public async ValueTask<List<ConsumedRecord>> Poll(CancellationToken cancellation)
     {
+        var startedAt = _time.GetTimestamp();
         var polled = await _consumer.Poll(PollMs, cancellation).ConfigureAwait(false);
+        StalledFor += _time.GetElapsedTime(startedAt);
         var records = new List<ConsumedRecord>(polled.Count);
         ConsumedRecord? previous = null;
         var end = Offset.None;
@@ -77,7 +77,7 @@ public sealed class RangeReader
                 RecreatedTopic = range.Partition.Topic;
             if (_consumer.Position(range.Partition) is not { } position || position == range.From)
                 continue;
-            _lastProgressAt = _time.GetTimestamp();
+            StalledFor = TimeSpan.Zero;
             if (_isLive || position < range.To)
                 _remaining[range.Partition] = range with { From = position };
             else

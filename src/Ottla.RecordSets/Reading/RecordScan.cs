@@ -63,10 +63,10 @@ public sealed class RecordScan(
             while (reader.Remaining.Count > 0)
             {
                 var records = await Poll(reader, cancellation).ConfigureAwait(false);
-                var stalledFor = reader.StalledFor;
                 await HandleAll(records, handle).ConfigureAwait(false);
                 var unread = AdoptPositions(reader, group);
                 OnProgress?.Invoke(scanned - unread);
+                var stalledFor = reader.StalledFor;
                 if (stalledFor > stallTimeout)
                     throw new RecordSetException($"After {stallTimeout.TotalSeconds:0} s, {DescribeStall(reader)}");
                 if (stalledFor > _stallNoticeDelay && !hasReportedStall)

@@ -167,6 +167,13 @@ public sealed class ProtobufSchema : Schema
         return JsonValues.ToUtf8(json);
     }
 
+    public override Schema ForTypeOf(ReadOnlySpan<byte> payload)
+    {
+        var cursor = new BinaryCursor(payload);
+        var indexes = ReadMessageIndexes(ref cursor);
+        return new ProtobufSchema(_tokens, _fileAndImports, DecodeByIndexes(indexes, cursor.Rest).Type);
+    }
+
     private protected override void Compare(Schema writer, Comparison comparison) =>
         new ProtobufCompatibility(comparison).Compare(_file, ((ProtobufSchema)writer)._file);
 

@@ -1,4 +1,6 @@
 using System.Text.Json;
+using Ottla.RecordSets.Masking;
+using Ottla.TestSupport.Tools;
 using static Ottla.Cli.Tests.RecordSets.RecordsCluster;
 
 namespace Ottla.Cli.Tests.RecordSets;
@@ -81,6 +83,45 @@ public sealed class CopyTests
         Assert.Equal(($"{id}", $$"""{"buyer": {"id": {{id}}}, "sum": 1.50}"""), (Text(order.Key), Text(order.Value)));
         Assert.Matches("^[0-9a-f]{32}$", Text(order.Headers[0].Value));
         Assert.Equal(fields.GetProperty("email").GetString(), Text(order.Headers[0].Value));
+    }
+
+    [Theory]
+    [InlineData(
+        "proto",
+        """syntax = "proto3"; message A { int32 n = 1; } message B { int64 id = 1; double sum = 2; string note = 3; }""",
+        " --value-message B"
+    )]
+    [InlineData("json", """{"type":"object"}""", "")]
+    [InlineData(
+        "avsc",
+        """{"type":"record","name":"B","fields":[{"name":"id","type":["string","int"]},{"name":"note","type":"string"},"""
+            + """{"name":"sum","type":{"type":"bytes","logicalType":"decimal","precision":6,"scale":2}}]}""",
+        ""
+    )]
+    public async Task A_masked_record_is_readable_with_its_schema(string extension, string schema, string more)
+    {
+        await using var cluster = await Start();
+        await cluster.Create("to");
+        var producer = new ToolRunner { Input = """{"id":4711,"sum":1234.56,"note":"kept"}"""u8.ToArray() }.WithFile(
+            $"/v.{extension}",
+            schema
+        );
+        var arguments =
+            $"--bootstrap-server {cluster.Servers} --topic from --schema-registry {cluster.Kafka.SchemaRegistryUrl}";
+        Assert.Equal(
+            "",
+            (
+                await producer.Run("console-producer", $"{arguments} --value-schema /v.{extension}{more}".Split(' '))
+            ).Error
+        );
+        cluster.Runner.WithFile("/s", "\uFEFFa secret of some length\r\n");
+        await cluster.Succeed(
+            "copy",
+            "--topic from --to-topic to --mask value.id,value.sum --mask-secret /s --execute"
+        );
+
+        var found = await cluster.Succeed("find", "--topic to --filter 'value.note = kept and value.sum < 100'");
+        Assert.Contains(new Pseudonyms("a secret of some length"u8.ToArray()).OfNumber("4711"), found.Out);
     }
 
     [Fact]

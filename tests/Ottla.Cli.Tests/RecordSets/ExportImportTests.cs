@@ -90,6 +90,8 @@ public sealed class ExportImportTests
 
         await cluster.Fail("import", "--file /in.jsonl --execute", "--to-topic");
         await cluster.Fail("import", "--file /in.jsonl --to-topic missing --execute", "Topic missing does not exist.");
+        cluster.Runner.WithFile("/in.jsonl", """{"topic":"other","value":"v","partition":0.0}""");
+        await cluster.Fail("import", "--file /in.jsonl --topic t --execute", "--to-topic names the destination");
         await cluster.Fail("import", "--file /missing --to-topic t", "Cannot read /missing");
         Assert.Empty(await cluster.Read("t"));
     }

@@ -99,6 +99,25 @@ public sealed class FindTests
     }
 
     [Fact]
+    public async Task A_share_group_is_placed_by_its_start_offset_and_an_unreadable_group_is_a_failure()
+    {
+        await using var cluster = await Start(configure: options =>
+            options.Config["share.coordinator.state.topic.num.partitions"] = "1"
+        );
+        await cluster.Produce(Record("jobs", 0, "a", "1"), Record("jobs", 0, "b", "2"));
+        var offsets = new Dictionary<TopicPartition, Offset> { [new("jobs", 0)] = new(1) };
+        await cluster.Admin.ShareGroups.AlterOffsets("workers", offsets);
+        await cluster.Admin.Groups.AlterOffsets("billing", offsets);
+        using var fault = cluster.Kafka.Faults.FailNext("OffsetFetch", "UNKNOWN_SERVER_ERROR", count: int.MaxValue);
+
+        var run = await cluster.Fail("find", "--topic jobs", "The offsets of these groups cannot be read: billing.");
+        Assert.Matches(
+            "(?s)workers: it is past the record .start offset 1.*workers: the record is not behind",
+            run.Out
+        );
+    }
+
+    [Fact]
     public async Task A_range_of_times_has_late_records_of_all_partitions()
     {
         await using var cluster = await Start();

@@ -95,7 +95,12 @@ public sealed class PartialAccessTests
             Record("single", 1, "k", "b"),
             Record("safe", 0, "d", "c")
         );
+        await cluster.Admin.Groups.AlterOffsets(
+            "billing",
+            new Dictionary<TopicPartition, Offset> { [new("safe", 0)] = new(0) }
+        );
         await cluster.Kafka.GetBroker(3).KillAsync();
+        Assert.Contains("billing: the record is still ahead", (await cluster.Succeed("find", "--topic safe")).Out);
         Assert.Single((await cluster.Succeed("export", "--topic safe")).Lines);
 
         cluster.Runner.WithFile("/quick", "default.api.timeout.ms=3000\nrequest.timeout.ms=3000");

@@ -26,6 +26,7 @@ internal sealed class ImportAction(
 
     /// <summary>The first line that has not been handled.</summary>
     private long _nextLine;
+    private bool _hasSelectedTopic;
 
     private bool IsStandardInput => _path == RecordsOptions.StandardInput;
 
@@ -43,6 +44,10 @@ internal sealed class ImportAction(
             await WriteAll(destinations);
         }
 
+        if (selection.NamesTopics && !_hasSelectedTopic)
+            throw new ToolException(
+                $"No line of {InputName} has a selected topic. --topic selects lines, and --to-topic names the destination."
+            );
         destinations.PrintCounts(isDryRun ? "Would import" : "Imported", selection.TimesText);
         if (isDryRun)
             context.Out.WriteLine("Nothing was written. Add --execute to import.");
@@ -111,6 +116,7 @@ internal sealed class ImportAction(
             throw new TextFormatException(lineNumber, "the record has no topic. Name one with --to-topic");
         if (selection.NamesTopics && !selection.HasTopic(record.Topic))
             return null;
+        _hasSelectedTopic = true;
         if (!await _matcher.Matches(record, context.Cancelled))
             return null;
         var route = await destinations.RouteOf(record.Topic, labels.PartitionCount);

@@ -77,6 +77,8 @@ internal sealed class RecordSender<TSource>(Producer producer, CliContext contex
             OperationCanceledException => "Interrupted.",
             BrokerException failed when failed.Code.IsDenial() =>
                 $"You need the Write permission on the destination ({failed.ErrorName}).",
+            BrokerException { IsTooLarge: true } =>
+                "A record exceeds the destination's max.message.bytes. Raise that config, or use --compression.",
             BrokerException failed => $"{Failures.Message(failed).TrimEnd('.')} ({failed.ErrorName}).",
             _ => cause.Message,
         };

@@ -11,6 +11,9 @@ internal sealed class TopicGroups
     /// <summary>Limits concurrent requests, because a cluster may have thousands of groups.</summary>
     private const int ConcurrentGroupsMax = 32;
 
+    /// <summary>Allows a coordinator to move. The matches wait this long if it stays away.</summary>
+    private const int CoordinatorWaitMs = 5_000;
+
     private readonly List<GroupOffsets> _groups = [];
 
     /// <summary>Sentences about the groups that may be missing.</summary>
@@ -23,7 +26,7 @@ internal sealed class TopicGroups
     )
     {
         var result = new TopicGroups();
-        var list = await admin.Groups.ListWithCoverage([], [], cancellation);
+        var list = await List(admin, cancellation);
         if (list.Warning is { } warning)
             result.Problems.Add(warning);
         List<string> unreadable = [];
@@ -49,6 +52,18 @@ internal sealed class TopicGroups
                 group.Offsets.TryGetValue(partition, out var offset) ? offset : null,
                 IsKnown: !group.Unknown.Contains(partition)
             ));
+
+    private static async Task<GroupList> List(AdminClient admin, CancellationToken cancellation)
+    {
+        try
+        {
+            return await new CheckedGroupLister(admin, cancellation).List(CoordinatorWaitMs);
+        }
+        catch (BrokerException failure)
+        {
+            return new GroupList([], GroupCoverage.Partial, $"they cannot be listed ({failure.ErrorName})");
+        }
+    }
 
     /// <summary>Returns null if the offsets cannot be read.</summary>
     private static async Task<GroupOffsets?> TryRead(
