@@ -30,6 +30,8 @@ else if (args is ["failover", var address, var node, var process])
     await Failover.Run(address, Number(node), Number(process));
 else if (args is ["backup", var executable])
     await BackupSpeed.Run(executable);
+else if (args is ["records", var searching])
+    await RecordsSpeed.Run(searching);
 else if (args is ["counts", var counted])
     await ReplicationCounts.Run(counted);
 else if (args is ["instructions", var native, var profiles])
