@@ -57,10 +57,23 @@ internal sealed class AvroEncoder(long stepsMax)
             case ("map", JsonValueKind.Object):
                 return WriteMap(output, type.Items!, value, path, depth + 1);
             default:
-                var isWritten = TryWriteScalar(output, type, value) is not null;
-                return isWritten ? null : MismatchMessage(path, type.FullName, value);
+                var isWritten = !LooksLikeTypedText(type, value) && TryWriteScalar(output, type, value) is not null;
+                return isWritten ? null : MismatchMessage(path, NameOf(type), value);
         }
     }
+
+    private static string NameOf(AvroType type) => type.Logical?.Description ?? type.FullName;
+
+    /// <summary>
+    /// In Avro's JSON encoding, a string holds the bytes of a decimal, so "12.50" would be stored as 2112952865.76.
+    /// Only a default, and a string with a control character, clearly mean bytes.
+    /// </summary>
+    private bool LooksLikeTypedText(AvroType type, JsonElement value) =>
+        !_isInDefault
+        && type is { Kind: "bytes" or "fixed", Logical: { } logical }
+        && value.ValueKind == JsonValueKind.String
+        && logical.Encode(value, size: null) is null
+        && !value.GetString()!.Any(char.IsControl);
 
     /// <summary>Writes all items as one block, followed by the count 0 that ends the array.</summary>
     private string? WriteArray(BinaryOutput output, AvroType itemType, JsonElement value, string path, int depth)
@@ -217,8 +230,7 @@ internal sealed class AvroEncoder(long stepsMax)
                 $"{path}: the value fits both {one} and {other}. Name the branch, as in {{\"{one}\": VALUE}}.";
         if (fittingBranches.Count > 0)
             return null;
-        return nestedMismatch
-            ?? MismatchMessage(path, string.Join(" or ", type.Branches.Select(branch => branch.FullName)), value);
+        return nestedMismatch ?? MismatchMessage(path, string.Join(" or ", type.Branches.Select(NameOf)), value);
 
         bool TryWriteBranch(int index, JsonElement item)
         {

@@ -24,6 +24,23 @@ internal sealed class AvroLogicalType(string name, int precision, int scale)
 
     public bool IsDuration => name == "duration";
 
+    /// <summary>Names the type and its form in JSON, for an error message.</summary>
+    public string Description =>
+        name switch
+        {
+            "decimal" => $"decimal({precision},{scale}) as a number without quotes",
+            "big-decimal" => "big-decimal as a number without quotes",
+            "duration" => "duration as an object with months, days and milliseconds",
+            "uuid" => name,
+            "date" => "date such as \"2026-01-31\"",
+            _ when IsTimeOfDay => $"{name} such as \"14:30:00\"",
+            _ => $"{name} such as \"2026-01-31T14:30:00{(IsLocal ? "" : "Z")}\"",
+        };
+
+    private bool IsTimeOfDay => name is "time-millis" or "time-micros";
+
+    private bool IsLocal => name.StartsWith("local-", StringComparison.Ordinal);
+
     /// <summary>
     /// Reads a schema's `logicalType`. Returns null if the attribute is missing, unknown or invalid, because the
     /// specification requires ignoring such types.
@@ -96,6 +113,11 @@ internal sealed class AvroLogicalType(string name, int precision, int scale)
     /// <summary>The number for a date or a time in ISO 8601; null if the text is invalid.</summary>
     public long? Encode(string text)
     {
+        // A time of day would become one of 1970, and a type without a zone would store another time than was typed.
+        var keepsNoZone = IsTimeOfDay || IsLocal || name == "date";
+        if (IsoTime.IsTimeOfDay(text) != IsTimeOfDay || (IsoTime.HasOffset(text) && keepsNoZone))
+            return null;
+
         const int secondsPerDay = 86_400;
         if (name == "date")
         {

@@ -37,8 +37,7 @@ public static class IsoTime
         var dot = text.IndexOf('.', StringComparison.Ordinal);
         var fraction = dot < 0 ? "" : string.Concat(text.Skip(dot + 1).TakeWhile(char.IsAsciiDigit));
         var whole = dot < 0 ? text : text.Remove(dot, fraction.Length + 1);
-        var isTimeOfDay = whole is [_, _, ':', ..];
-        if (isTimeOfDay)
+        if (IsTimeOfDay(whole))
             whole = "1970-01-01T" + whole;
         var isTooPrecise = fraction.TrimEnd('0').Length > digits;
         if (isTooPrecise || !TryParseWholeSeconds(whole, out var time))
@@ -50,6 +49,12 @@ public static class IsoTime
         var count = ((Int128)time.ToUnixTimeSeconds() * unitsPerSecond) + fractionUnits;
         return count >= long.MinValue && count <= long.MaxValue ? (long)count : null;
     }
+
+    internal static bool IsTimeOfDay(string text) => text is [_, _, ':', ..];
+
+    /// <summary>Whether a sign follows the time, as in `14:30:00+01:00`.</summary>
+    internal static bool HasOffset(string text) =>
+        text.IndexOf(':', StringComparison.Ordinal) is >= 0 and var time && text.AsSpan(time).ContainsAny('+', '-');
 
     private static bool TryParseWholeSeconds(string text, out DateTimeOffset time)
     {

@@ -58,7 +58,7 @@ internal static class JsonValues
     public static double? DoubleOf(JsonElement value) =>
         value.ValueKind switch
         {
-            JsonValueKind.Number => double.Parse(value.GetRawText(), CultureInfo.InvariantCulture),
+            JsonValueKind.Number when value.TryGetDouble(out var real) && double.IsFinite(real) => real,
 
             // .NET's NaN has the sign bit set, unlike that of other languages.
             JsonValueKind.String when value.ValueEquals("NaN") => double.CopySign(double.NaN, 1),
