@@ -36,7 +36,7 @@ internal sealed class RecordsSpeed(string program, AdminClient admin)
             await benchmark.CompareAll();
         });
 
-    /// <summary>An order of about <see cref="RecordBytes"/>. The field that is searched for follows its items.</summary>
+    /// <summary>An order of <see cref="RecordBytes"/>. The field that is searched for follows its items.</summary>
     private static byte[] Order(int number, Random random)
     {
         var json = new StringBuilder($$"""{"id":{{number}},"status":"paid","items":[""");

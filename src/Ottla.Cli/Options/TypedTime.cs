@@ -5,7 +5,7 @@ using Ottla.RecordSets.Filters;
 namespace Ottla.Cli.Options;
 
 /// <summary>Parses the times that users type, and prints times with their zone.</summary>
-/// <remarks>A time without a zone is in UTC, as in filters, so that a command means the same on every machine.</remarks>
+/// <remarks>A time without a zone is in UTC, as in filters, so a command means the same on every machine.</remarks>
 internal static partial class TypedTime
 {
     public const string Forms =

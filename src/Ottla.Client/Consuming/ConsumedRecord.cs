@@ -49,6 +49,6 @@ public sealed record ConsumedRecord(string Topic, int Partition, Offset Offset)
     /// <summary>The epoch of the leader that wrote it.</summary>
     public LeaderEpoch LeaderEpoch { get; init; } = LeaderEpoch.None;
 
-    /// <summary>The producer of a transaction's record or marker, with <see cref="ConsumerOptions.ShowsAborted"/>.</summary>
+    /// <summary>The producer of a transactional record, with <see cref="ConsumerOptions.ShowsAborted"/>.</summary>
     internal ProducerId? TransactionalProducer { get; init; }
 }

@@ -16,7 +16,7 @@ public sealed class ValueSchema(Schema schema)
     /// <summary>
     /// Parses an Avro schema (JSON) or the text of a `.proto` file. Returns null if the text is empty.
     /// </summary>
-    /// <exception cref="RecordSetException">The schema is invalid. The message has the position of the error.</exception>
+    /// <exception cref="RecordSetException">The schema is invalid. The message has the position.</exception>
     public static ValueSchema? Parse(string text, string message = "")
     {
         try

@@ -4,8 +4,8 @@ using System.Text.Json;
 namespace Ottla.RecordSets.Filters;
 
 /// <summary>
-/// Rules out most records without parsing them. It searches the bytes for the last name of a field's path, and tests the
-/// value after each occurrence, at any depth. If none passes, the field cannot pass either.
+/// Rules out most records without parsing them. It searches the bytes for the last name of a field's path, and tests
+/// the value after each occurrence, at any depth. If none passes, the field cannot pass either.
 /// </summary>
 internal sealed class MemberSearch
 {

@@ -68,7 +68,7 @@ public sealed class RangeReader
             _consumer.Pause(partition, paused: true);
     }
 
-    /// <summary>Detects the ends by position, because transaction markers and gaps may follow the last record.</summary>
+    /// <summary>Detects the ends by position, because markers and gaps may follow the last record.</summary>
     private void Advance()
     {
         foreach (var range in _remaining.Values.ToList())

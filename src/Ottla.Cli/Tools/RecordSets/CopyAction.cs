@@ -9,7 +9,7 @@ using Ottla.Schemas.Remote;
 
 namespace Ottla.Cli.Tools.RecordSets;
 
-/// <summary>`ottla records copy`. A dry run reads, checks and masks every record too, and only does not send it.</summary>
+/// <summary>`ottla records copy`. A dry run also reads, checks and masks every record, but sends none.</summary>
 internal sealed class CopyAction(
     ParsedCommand command,
     RecordSelection selection,

@@ -8,7 +8,7 @@ using Ottla.Runtime.Text;
 
 namespace Ottla.Cli.Tools.RecordSets;
 
-/// <summary>`ottla records find`. It searches every partition that is available, and fails if that is not all.</summary>
+/// <summary>`ottla records find`. It searches the available partitions, and then fails if one was not.</summary>
 /// <remarks>
 /// It reads up to the last stable offsets with read_committed, for which brokers report the aborted records. What
 /// follows is read twice with read_uncommitted: first for <see cref="TransactionOutcomes"/>, then for the matches.

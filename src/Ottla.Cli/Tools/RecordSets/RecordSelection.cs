@@ -86,7 +86,7 @@ internal sealed class RecordSelection
             throw new RecordSetException($"{missingSchema} {SchemaAdvice}");
     }
 
-    /// <exception cref="ToolException">A named topic or partition is missing, or the pattern matches nothing.</exception>
+    /// <exception cref="ToolException">A topic or partition is missing, or the pattern matches nothing.</exception>
     public async Task<IReadOnlyList<TopicDescription>> DescribeTopics()
     {
         if (!NamesTopics)

@@ -38,7 +38,7 @@ internal sealed class RecordSender<TSource>(Producer producer, CliContext contex
     }
 
     /// <summary>Runs the sends, waits for their results, and closes the producer.</summary>
-    /// <returns>Null if all records are written. Otherwise why the work stopped and what is done, for the user.</returns>
+    /// <returns>Null if all records are written. Otherwise a message with the cause and what is done.</returns>
     public async Task<string?> Complete(Func<Task> sendAll)
     {
         Exception? stop = null;
