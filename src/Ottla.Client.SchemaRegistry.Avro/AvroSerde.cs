@@ -9,6 +9,10 @@ namespace Ottla.Client.SchemaRegistry;
 /// <summary>
 /// Writes and reads Avro with Apache.Avro. A record of another schema version is resolved to the generated class.
 /// </summary>
+/// <remarks>
+/// A generated class reads only the records that have its name, one of its aliases, or one of the
+/// <see cref="SchemaSerdeOptions.AcceptedTypeNames"/>.
+/// </remarks>
 /// <typeparam name="T">
 /// A class from avrogen, <see cref="ISpecificRecord"/> for several such classes, <see cref="GenericRecord"/>, or a
 /// primitive type.
@@ -26,6 +30,9 @@ public sealed class AvroSerde<T> : SchemaRegistrySerde<T>
     /// <exception cref="NotSupportedException"><typeparamref name="T"/> is not an Avro type.</exception>
     public AvroSerde(SchemaRegistryClient registry, SchemaSerdeOptions? options = null)
         : base(registry, SchemaFormat.Avro, options) { }
+
+    private protected override IEnumerable<string> OwnTypeNames =>
+        _typeSchema is NamedSchema named ? AvroNames.WithAliases(named) : [];
 
     private protected override LocalSchema SchemaOf(T value) =>
         _localSchemas.GetValue(AvroSchemaOf(value), ToLocalSchema);
@@ -64,10 +71,22 @@ public sealed class AvroSerde<T> : SchemaRegistrySerde<T>
         };
     }
 
-    private protected override async Task<Func<ReadOnlyMemory<byte>, T>> CreateReader(RegistrySchema writerSchema)
+    private protected override async Task<SchemaReader<T>> CreateReader(SchemaKey key, RegistrySchema writerSchema)
     {
         var schema = await AvroReferences.Parse(writerSchema, Registry).ConfigureAwait(false);
-        return payload => (T)AvroEncoding.Read(payload.ToArray(), schema, _typeSchema, IsSpecificRecord);
+        var resolvable = _typeSchema is RecordSchema own
+            ? AvroNames.Rename(schema, Options.AcceptedTypeNames, own)
+            : schema;
+        return new(payload => AvroNames.OfRecord(payload, schema), Read);
+
+        T Read(ReadOnlyMemory<byte> payload)
+        {
+            var name = AvroNames.OfRecord(payload, schema);
+            var isOtherType = _typeSchema is NamedSchema && (name is null || !TypeNames.Contains(name));
+            if (isOtherType)
+                throw OtherTypeError(name);
+            return (T)AvroEncoding.Read(payload.ToArray(), resolvable, _typeSchema, IsSpecificRecord);
+        }
     }
 
     private static Schema? SchemaOfType()

@@ -33,6 +33,11 @@ internal static class MessageIndexes
         // The file's first message is written as an empty path.
         if (indexes is [0])
             indexes.Clear();
+        return Encode(indexes);
+    }
+
+    public static byte[] Encode(IReadOnlyList<int> indexes)
+    {
         using var bytes = new MemoryStream();
         using var output = new CodedOutputStream(bytes);
         foreach (var number in indexes.Prepend(indexes.Count))
@@ -82,7 +87,7 @@ internal static class MessageIndexes
         return payload[at..];
     }
 
-    private static bool IsMapEntry(DescriptorProto message) => message.Options?.MapEntry == true;
+    public static bool IsMapEntry(DescriptorProto message) => message.Options?.MapEntry == true;
 
     private static FormatException Invalid() => new("The message indexes after the schema ID are invalid.");
 }

@@ -8,7 +8,8 @@ namespace Ottla.Client.SchemaRegistry;
 /// Writes and reads a message class that protoc has generated, and registers its file and the files that it imports.
 /// </summary>
 /// <remarks>
-/// Every Protobuf record is read as <typeparamref name="T"/>, whatever message type it was written with.
+/// A record of another message type is an error, unless <see cref="SchemaSerdeOptions.AcceptedTypeNames"/> has its
+/// name.
 /// </remarks>
 public sealed class ProtobufSerde<T>(SchemaRegistryClient registry, SchemaSerdeOptions? options = null)
     : SchemaRegistrySerde<T>(registry, SchemaFormat.Protobuf, options)
@@ -20,6 +21,8 @@ public sealed class ProtobufSerde<T>(SchemaRegistryClient registry, SchemaSerdeO
     private static readonly MessageParser<T> Parser = new(() => new T());
     private static readonly MessageDescriptor Message = new T().Descriptor;
     private static readonly LocalSchema Local = new(Message.FullName, TextOf(Message.File));
+
+    private protected override IEnumerable<string> OwnTypeNames => [Message.FullName];
 
     private protected override LocalSchema SchemaOf(T value) => Local;
 
@@ -36,7 +39,7 @@ public sealed class ProtobufSerde<T>(SchemaRegistryClient registry, SchemaSerdeO
         var registered = latest is null
             ? null
             : await Registry.GetSchema(new(latest.Id), asDescriptor: true).ConfigureAwait(false);
-        var file = FileDescriptorProto.Parser.ParseFrom(Convert.FromBase64String(registered?.Text ?? local.Text));
+        var file = ParseFile(registered?.Text ?? local.Text);
         var indexes = MessageIndexes.Of(Message, file);
         return (value, destination) =>
         {
@@ -45,8 +48,32 @@ public sealed class ProtobufSerde<T>(SchemaRegistryClient registry, SchemaSerdeO
         };
     }
 
-    private protected override Task<Func<ReadOnlyMemory<byte>, T>> CreateReader(RegistrySchema writerSchema) =>
-        Task.FromResult((ReadOnlyMemory<byte> payload) => Parser.ParseFrom(MessageIndexes.Skip(payload.Span)));
+    private protected override async Task<SchemaReader<T>> CreateReader(SchemaKey key, RegistrySchema writerSchema)
+    {
+        var registered = await Registry.GetSchema(key, asDescriptor: true).ConfigureAwait(false);
+        var types = new MessageTypes(ParseFile(registered.Text), TypeNames);
+        return new(payload => types.NameOf(payload.Span), Read);
+
+        T Read(ReadOnlyMemory<byte> payload)
+        {
+            var name = types.NameOf(payload.Span);
+            if (!TypeNames.Contains(name))
+                throw OtherTypeError(name);
+            return Parser.ParseFrom(MessageIndexes.Skip(payload.Span));
+        }
+    }
+
+    private static FileDescriptorProto ParseFile(string base64)
+    {
+        try
+        {
+            return FileDescriptorProto.Parser.ParseFrom(Convert.FromBase64String(base64));
+        }
+        catch (Exception invalid) when (invalid is FormatException or InvalidProtocolBufferException)
+        {
+            throw new FormatException("The registry has not returned the schema as a Protobuf descriptor.", invalid);
+        }
+    }
 
     /// <summary>Returns the file's descriptor in Base64, which a registry accepts in place of .proto text.</summary>
     private static string TextOf(FileDescriptor file) =>

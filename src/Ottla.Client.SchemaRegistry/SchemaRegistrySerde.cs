@@ -8,7 +8,7 @@ namespace Ottla.Client.SchemaRegistry;
 /// blocking a thread. A record with an unknown or unsuitable schema gets an <c>Error</c>. An unavailable registry
 /// instead ends the consume loop before the record, except that a share consumer waits for it.
 /// </remarks>
-public abstract class SchemaRegistrySerde<T> : IKafkaSerde<T>
+public abstract class SchemaRegistrySerde<T> : IKafkaSerde<T>, ISchemaDeserializer
 {
     private const int SubjectNotFound = 40401;
     private const int VersionNotFound = 40402;
@@ -24,7 +24,7 @@ public abstract class SchemaRegistrySerde<T> : IKafkaSerde<T>
 
     private readonly SchemaFormat _format;
     private readonly LookupCache<WriterKey, Writer> _writers;
-    private readonly LookupCache<SchemaKey, Reader> _readers;
+    private readonly LookupCache<SchemaKey, CachedReader> _readers;
 
     private protected SchemaRegistrySerde(
         SchemaRegistryClient registry,
@@ -43,6 +43,8 @@ public abstract class SchemaRegistrySerde<T> : IKafkaSerde<T>
                 "References and NormalizeSchemas have no effect with UseLatestVersion.",
                 nameof(options)
             );
+        if (Options.AcceptedTypeNames?.Any(string.IsNullOrEmpty) != false)
+            throw new ArgumentException("AcceptedTypeNames must not be null or have an empty name.", nameof(options));
         _writers = new(
             LoadWriter,
             _ => Options.UseLatestVersion ? LatestVersionCacheTime : TimeSpan.MaxValue,
@@ -57,7 +59,18 @@ public abstract class SchemaRegistrySerde<T> : IKafkaSerde<T>
         _readers = new(LoadReader, reader => reader.Lifetime, TimeProvider.System);
     }
 
+    IReadOnlySet<string> ISchemaDeserializer.TypeNames => TypeNames;
+
     private protected SchemaRegistryClient Registry { get; }
+
+    /// <inheritdoc cref="ISchemaDeserializer.TypeNames"/>
+    private protected IReadOnlySet<string> TypeNames =>
+        field ??= OwnTypeNames.Concat(Options.AcceptedTypeNames).ToHashSet();
+
+    /// <summary>
+    /// The name and the aliases of <typeparamref name="T"/>. Empty if it can hold records of any type.
+    /// </summary>
+    private protected abstract IEnumerable<string> OwnTypeNames { get; }
 
     private protected SchemaSerdeOptions Options { get; }
 
@@ -89,12 +102,20 @@ public abstract class SchemaRegistrySerde<T> : IKafkaSerde<T>
             : default;
 
     /// <summary>Reads a value whose schema is named by a prefix or by a header.</summary>
-    public T Deserialize(ReadOnlyMemory<byte> data, KafkaSerializationContext context) =>
-        SchemaFrame.Read(data, context) is { } frame
-            ? _readers.GetLastOrBlock(frame.Schema).Read(frame.Payload)
-            : throw new FormatException(
-                "The bytes have no schema ID, so they were not written by a schema registry serializer."
-            );
+    public T Deserialize(ReadOnlyMemory<byte> data, KafkaSerializationContext context)
+    {
+        var frame = RequireFrame(data, context);
+        return _readers.GetLastOrBlock(frame.Schema).Reader.Read(frame.Payload);
+    }
+
+    bool ISchemaDeserializer.HasSchemaId(ReadOnlyMemory<byte> data, KafkaSerializationContext context) =>
+        SchemaFrame.Read(data, context) is not null;
+
+    string? ISchemaDeserializer.ReadTypeName(ReadOnlyMemory<byte> data, KafkaSerializationContext context)
+    {
+        var frame = RequireFrame(data, context);
+        return _readers.GetLastOrBlock(frame.Schema).Reader.TypeNameOf(frame.Payload);
+    }
 
     /// <summary>The local schema, which is the one that the application's value or type has.</summary>
     private protected abstract LocalSchema SchemaOf(T value);
@@ -108,8 +129,20 @@ public abstract class SchemaRegistrySerde<T> : IKafkaSerde<T>
         SubjectVersion? latest
     );
 
-    /// <exception cref="FormatException">Records with this schema cannot be read.</exception>
-    private protected abstract Task<Func<ReadOnlyMemory<byte>, T>> CreateReader(RegistrySchema writerSchema);
+    /// <exception cref="FormatException">The schema is invalid.</exception>
+    private protected abstract Task<SchemaReader<T>> CreateReader(SchemaKey key, RegistrySchema writerSchema);
+
+    private protected FormatException OtherTypeError(string? writtenName) =>
+        new(
+            $"The record's type is {writtenName ?? "unnamed"}, but this deserializer reads {string.Join(" and ", TypeNames)}. "
+                + "If the type was renamed, add the record's type to SchemaSerdeOptions.AcceptedTypeNames."
+        );
+
+    private static SchemaFrame RequireFrame(ReadOnlyMemory<byte> data, KafkaSerializationContext context) =>
+        SchemaFrame.Read(data, context)
+        ?? throw new FormatException(
+            "The bytes have no schema ID, so they were not written by a schema registry serializer."
+        );
 
     private WriterKey WriterKeyOf(T value, KafkaSerializationContext context) =>
         new(context.Topic, context.IsKey, SchemaOf(value));
@@ -121,7 +154,8 @@ public abstract class SchemaRegistrySerde<T> : IKafkaSerde<T>
         if (Options.UseLatestVersion)
         {
             var latest = await Registry.GetLatestVersionAsync(subject).ConfigureAwait(false);
-            RequireFormat(latest.Schema, $"The latest schema of subject {subject}");
+            if (latest.Schema.Format != _format)
+                throw OtherFormatError(latest.Schema, $"The latest schema of subject {subject}");
             return new Writer(latest.Id, await CreateWriter(local, latest).ConfigureAwait(false));
         }
 
@@ -133,31 +167,34 @@ public abstract class SchemaRegistrySerde<T> : IKafkaSerde<T>
         return new Writer(id, write);
     }
 
-    private async Task<Reader> LoadReader(SchemaKey key)
+    private async Task<CachedReader> LoadReader(SchemaKey key)
     {
         try
         {
             var schema = await Registry.GetSchema(key, asDescriptor: false).ConfigureAwait(false);
-            RequireFormat(schema, "The record's schema");
-            return new Reader(await CreateReader(schema).ConfigureAwait(false), TimeSpan.MaxValue);
+            var reader =
+                schema.Format == _format
+                    ? await CreateReader(key, schema).ConfigureAwait(false)
+                    : new(TypeNameOf: _ => null, Read: _ => throw OtherFormatError(schema, "The record's schema"));
+            return new CachedReader(reader, TimeSpan.MaxValue);
         }
         catch (Exception problem)
             when (problem is FormatException or SchemaRegistryException { ErrorCode: SchemaNotFound })
         {
             // Cache a reader that throws, so that only the records with this schema fail.
-            return new Reader(_ => throw new FormatException(problem.Message, problem), UnusableSchemaCacheTime);
+            var reader = new SchemaReader<T>(_ => throw Unusable(), _ => throw Unusable());
+            return new CachedReader(reader, UnusableSchemaCacheTime);
+
+            FormatException Unusable() => new(problem.Message, problem);
         }
     }
 
-    private void RequireFormat(RegistrySchema schema, string what)
-    {
-        if (schema.Format != _format)
-            throw new FormatException($"{what} is {schema.Format}, but this serializer is for {_format}.");
-    }
+    private FormatException OtherFormatError(RegistrySchema schema, string what) =>
+        new($"{what} is {schema.Format}, but this serializer is for {_format}.");
 
     private sealed record Writer(int Id, Action<T, IBufferWriter<byte>> Write);
 
-    private sealed record Reader(Func<ReadOnlyMemory<byte>, T> Read, TimeSpan Lifetime);
+    private sealed record CachedReader(SchemaReader<T> Reader, TimeSpan Lifetime);
 
     private readonly record struct WriterKey(string Topic, bool IsKey, LocalSchema Schema)
     {

@@ -13,10 +13,11 @@ public enum SubjectNameStrategy
     TopicRecord,
 }
 
-/// <summary>How a serializer finds the schema ID that it writes. Reading needs no options.</summary>
+/// <summary>How a serializer finds the schema ID that it writes, and which types a deserializer reads.</summary>
 public sealed class SchemaSerdeOptions
 {
     /// <summary>How the subject is named. The default is by the topic.</summary>
+    /// <remarks>With any other strategy, a JSON deserializer also compares the titles of the schemas.</remarks>
     public SubjectNameStrategy SubjectNameStrategy { get; init; }
 
     /// <summary>
@@ -36,4 +37,10 @@ public sealed class SchemaSerdeOptions
     /// Registered schemas that the schema uses. A Protobuf import that is not listed has its path as its subject.
     /// </summary>
     public IReadOnlyList<SchemaReference> References { get; init; } = [];
+
+    /// <summary>
+    /// Other types whose records are read as this one, such as its name before it was renamed. Each is the full name of
+    /// an Avro record or Protobuf message, or the title of a JSON schema.
+    /// </summary>
+    public IReadOnlyList<string> AcceptedTypeNames { get; init; } = [];
 }
