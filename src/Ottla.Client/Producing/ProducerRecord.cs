@@ -40,6 +40,9 @@ public sealed record ProducerRecord(string Topic)
     /// <summary>The number of the typed producer's first flush that reports a failure of this record.</summary>
     internal long FlushNumber { get; init; }
 
+    /// <summary>Identifies the caller that has enqueued this record with the typed producer.</summary>
+    internal object? Caller { get; init; }
+
     /// <summary>
     /// An upper bound of the record's uncompressed size in a batch. Lengths and deltas count with their longest
     /// encoding.

@@ -22,7 +22,12 @@ public sealed class ApplicationErrorTests(SharedNode node) : IClassFixture<Share
         var transaction = new KafkaTransaction(producer, failures, context: null!, () => false);
         await Assert.ThrowsAsync<InvalidOperationException>(() => transaction.AbortAsync());
 
-        failures.Add("t", flushNumber: 0, new BrokerException(ErrorCode.RequestTimedOut, "The record has expired."));
+        var record = new ProducerRecord("t")
+        {
+            Caller = failures.Callers.BeginEnqueue(),
+            FlushNumber = failures.NextFlushNumber,
+        };
+        failures.Add(record, new BrokerException(ErrorCode.RequestTimedOut, "The record has expired."));
         Assert.NotNull(failures.Take());
     }
 

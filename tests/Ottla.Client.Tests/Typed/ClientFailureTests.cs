@@ -32,9 +32,10 @@ public sealed class ClientFailureTests : IAsyncLifetime
         _kafka.Faults.FailNext("Produce", "TOPIC_AUTHORIZATION_FAILED", count: int.MaxValue);
         for (var i = 0; i < 2; i++)
             await producer.EnqueueAsync("orders", null, "rejected");
+        var flush = producer.FlushAsync();
         Assert.StartsWith(
             "2 enqueued record(s) were not delivered",
-            (await Assert.ThrowsAsync<BrokerException>(() => producer.FlushAsync())).Message
+            (await Assert.ThrowsAsync<BrokerException>(() => flush)).Message
         );
         await producer.FlushAsync();
         await producer.EnqueueAsync("orders", null, "rejected");

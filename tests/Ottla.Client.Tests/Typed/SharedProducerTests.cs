@@ -118,6 +118,52 @@ public sealed class SharedProducerTests : OwnClusterTests
         await producer.FlushAsync();
     }
 
+    [Theory]
+    [InlineData("flush", false)]
+    [InlineData("flush", true)]
+    [InlineData("close", false)]
+    public async Task A_caller_learns_of_its_lost_record_after_another_callers_flush(string ending, bool sharesParent)
+    {
+        var producer = await ProducerWithCompactedTopic();
+        if (sharesParent)
+            await producer.EnqueueAsync("t", "k", "parent");
+        var enqueued = new TaskCompletionSource();
+        var other = Task.Run(async () =>
+        {
+            await enqueued.Task;
+            await producer.EnqueueAsync("t", "k", "other");
+            await Assert.ThrowsAsync<BrokerException>(() => producer.FlushAsync());
+        });
+        await producer.EnqueueAsync(WithoutKey);
+        enqueued.SetResult();
+        await other;
+        var own = ending == "flush" ? producer.FlushAsync() : producer.CloseAsync();
+        Assert.Contains("topic compacted", (await Assert.ThrowsAsync<BrokerException>(() => own)).Message);
+        if (ending == "flush")
+            await producer.FlushAsync();
+    }
+
+    [Fact]
+    public async Task A_caller_that_enqueues_in_an_async_method_learns_of_its_lost_record_until_the_next_one()
+    {
+        var producer = await ProducerWithCompactedTopic();
+        await Enqueue(WithoutKey);
+        await Task.Run(async () =>
+        {
+            await producer.EnqueueAsync("t", "k", "other");
+            await Assert.ThrowsAsync<BrokerException>(() => producer.FlushAsync());
+            await producer.EnqueueAsync("t", "k", "other");
+            await producer.FlushAsync();
+        });
+        await Assert.ThrowsAsync<BrokerException>(Flush);
+        await Enqueue(new("t", "k", "good"));
+        await Flush();
+
+        async Task Enqueue(KafkaMessage<string, string> message) => await producer.EnqueueAsync(message);
+
+        async Task Flush() => await producer.FlushAsync();
+    }
+
     [Fact]
     public async Task A_flush_leaves_the_failure_of_a_later_record_to_the_next_flush()
     {

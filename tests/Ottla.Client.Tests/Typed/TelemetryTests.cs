@@ -55,6 +55,40 @@ public sealed class TelemetryTests
         static object? Tag(Activity span, string name) => span.GetTagItem($"messaging.{name}");
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_message_keeps_its_own_trace_unless_that_is_invalid(bool hasListener)
+    {
+        const string Trace = "4bf92f3577b34da6a3ce929d0e0e4711";
+        const string Stored = $"00-{Trace}-00f067aa0ba902b7-01";
+        var spans = new ConcurrentQueue<Activity>();
+        using var listener = new ActivityListener
+        {
+            ShouldListenTo = source => hasListener && source.Name == KafkaTelemetry.ActivitySourceName,
+            Sample = (ref _) => ActivitySamplingResult.AllDataAndRecorded,
+            ActivityStopped = spans.Enqueue,
+        };
+        ActivitySource.AddActivityListener(listener);
+        await using var kafka = await EmbeddedKafka.StartAsync(options => options.Timeout = TestWait.Timeout);
+        await using var client = kafka.CreateClient();
+        var producer = client.CreateProducer<string, string>();
+        using var relay = new Activity("relay").Start();
+        foreach (var header in (string[])[Stored, "invalid"])
+        {
+            var headers = new KafkaHeaders { ["traceparent"] = header, ["tracestate"] = "shop=1" };
+            await producer.SendAsync(new KafkaMessage<string, string>("orders", "k", "v") { Headers = headers });
+        }
+
+        var written = await kafka.ReadAllAsync("orders");
+        Assert.Equal((Stored, "shop=1"), (written[0].Headers["traceparent"], written[0].Headers["tracestate"]));
+        Assert.Contains($"{relay.TraceId}", written[1].Headers["traceparent"]);
+        if (!hasListener)
+            return;
+        Assert.Equal(Trace, $"{spans.First().TraceId}");
+        Assert.Contains(spans.First().Links, link => link.Context == relay.Context);
+    }
+
     [Fact]
     public async Task Metrics_count_sent_failed_and_consumed_records()
     {

@@ -9,11 +9,17 @@ internal sealed class SendTelemetry
     private TagList _tags;
 
     /// <summary>Starts the record's span, but leaves the caller's <see cref="Activity.Current"/> unchanged.</summary>
-    public SendTelemetry(string topic, string clientId, bool isTombstone)
+    /// <param name="ownTrace">
+    /// The context in the message's own headers, or default. The span continues that trace, and links to the current
+    /// one.
+    /// </param>
+    public SendTelemetry(string topic, string clientId, bool isTombstone, ActivityContext ownTrace)
     {
         var ambient = Activity.Current;
         _tags = KafkaTelemetry.Tags("send", topic);
-        Span = KafkaTelemetry.StartSpan($"send {topic}", ActivityKind.Producer, _tags, clientId, isTombstone);
+        Span = KafkaTelemetry.StartSpan($"send {topic}", ActivityKind.Producer, _tags, clientId, isTombstone, ownTrace);
+        if (ownTrace != default && ambient is not null)
+            Span?.AddLink(new ActivityLink(ambient.Context));
         Activity.Current = ambient;
     }
 

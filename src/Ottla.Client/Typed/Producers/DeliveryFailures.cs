@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Ottla.Client.Producing;
 
 namespace Ottla.Client;
 
@@ -7,9 +8,10 @@ namespace Ottla.Client;
 /// Only the first failure is logged and kept; later failures are counted. Thread-safe.
 /// </summary>
 /// <remarks>
-/// Callers share a producer, and it cannot tell whose record has failed. Every flush that began after a record was sent
-/// therefore reports that record's failure, unless another such flush had already ended when it began. A flush neither
-/// reports nor clears the failure of a later record, and a cancelled flush clears nothing.
+/// Callers share a producer, and one may flush for another. Every flush that began after a record was sent therefore
+/// reports that record's failure, unless another such flush had already ended when it began. Even then, the record's
+/// own caller is told (<see cref="EnqueueCallers"/>). A flush neither reports nor clears the failure of a later record,
+/// and a cancelled flush clears nothing.
 /// </remarks>
 internal sealed class DeliveryFailures(ILogger log)
 {
@@ -29,9 +31,11 @@ internal sealed class DeliveryFailures(ILogger log)
     /// <summary>The number of the first flush that covers a record which is sent now.</summary>
     public long NextFlushNumber => Volatile.Read(ref _nextFlushNumber);
 
-    /// <param name="flushNumber">The value of <see cref="NextFlushNumber"/> when the record was sent.</param>
-    public void Add(string topic, long flushNumber, BrokerException error)
+    public EnqueueCallers Callers { get; } = new();
+
+    public void Add(ProducerRecord record, BrokerException error)
     {
+        var (topic, flushNumber) = (record.Topic, record.FlushNumber);
         lock (_lock)
         {
             foreach (var flush in _flushes)
@@ -44,6 +48,7 @@ internal sealed class DeliveryFailures(ILogger log)
 
             if (AreExpected)
                 return;
+            Callers.Add((EnqueueCallers.Caller)record.Caller!, new(topic, flushNumber, error));
             _unreported = _unreported.Add(topic, error);
             if (_unreported.Count > 1)
                 return;
@@ -53,24 +58,30 @@ internal sealed class DeliveryFailures(ILogger log)
     }
 
     /// <summary>Runs a flush, and then throws the failures of the records that were sent before it.</summary>
-    public async Task ReportAfter(Func<Task> flush)
+    /// <remarks>It is not async, because it changes the caller's flow.</remarks>
+    public Task ReportAfter(Func<Task> flush)
     {
         PendingFlush pending;
         lock (_lock)
         {
-            pending = new PendingFlush(_nextFlushNumber++) { OfEarlierRecords = _unreported };
+            pending = new PendingFlush(_nextFlushNumber++, Callers.BeginFlush()) { OfEarlierRecords = _unreported };
             _flushes.Add(pending);
         }
 
-        try
+        return Run(flush, pending);
+    }
+
+    /// <summary>Runs a close, and then throws the failures that no flush has reported, or not to this caller.</summary>
+    /// <remarks>It is not async, because it changes the caller's flow.</remarks>
+    /// <param name="close">Returns false if the producer was closed before.</param>
+    public Task ReportAfterClose(Func<Task<bool>> close)
+    {
+        return Close(Callers.BeginClose());
+
+        async Task Close(EnqueueCallers.Failure? untold)
         {
-            await flush().ConfigureAwait(false);
-            if (TakeFailuresOf(pending) is { } failure)
+            if (await close().ConfigureAwait(false) && (Take() ?? ToException(untold)) is { } failure)
                 throw failure;
-        }
-        finally
-        {
-            Remove(pending);
         }
     }
 
@@ -81,8 +92,32 @@ internal sealed class DeliveryFailures(ILogger log)
         {
             var failure = _unreported.ToException();
             _unreported = default;
-            _reportedBelow = _nextFlushNumber;
+            _reportedBelow = ++_nextFlushNumber;
+            Callers.DiscardBelow(_nextFlushNumber);
             return failure;
+        }
+    }
+
+    private static BrokerException? ToException(EnqueueCallers.Failure? failure)
+    {
+        if (failure is not var (topic, _, error))
+            return null;
+        var message =
+            $"At least one enqueued record was not delivered. The last one, for topic {topic}: {error.Message}";
+        return new BrokerException(error.Code, message, error) { InTransaction = error.InTransaction };
+    }
+
+    private async Task Run(Func<Task> flush, PendingFlush pending)
+    {
+        try
+        {
+            await flush().ConfigureAwait(false);
+            if (TakeFailuresOf(pending) is { } failure)
+                throw failure;
+        }
+        finally
+        {
+            Remove(pending);
         }
     }
 
@@ -102,13 +137,16 @@ internal sealed class DeliveryFailures(ILogger log)
                 _reportedBelow = flush.Number + 1;
             }
 
-            return flush.OfEarlierRecords.ToException();
+            Callers.EndFlush(flush.OfCaller, flush.Number);
+            return flush.OfEarlierRecords.ToException() ?? ToException(flush.OfCaller.Untold);
         }
     }
 
-    private sealed class PendingFlush(long number)
+    private sealed class PendingFlush(long number, EnqueueCallers.CallerFlush ofCaller)
     {
         public long Number => number;
+
+        public EnqueueCallers.CallerFlush OfCaller => ofCaller;
 
         public FailureCount OfEarlierRecords { get; set; }
 

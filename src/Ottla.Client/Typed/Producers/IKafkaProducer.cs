@@ -49,7 +49,8 @@ public interface IKafkaProducer<TKey, TValue> : IAsyncDisposable
     /// <summary>Sends the records of all earlier calls without lingering, and waits for their results.</summary>
     /// <remarks>It also waits for sends that are not queued yet, but not for sends that begin after it.</remarks>
     /// <exception cref="BrokerException">
-    /// An earlier enqueued record of any caller has failed, and no flush had reported that before this one began.
+    /// An earlier enqueued record has failed. Either it is this caller's, or no flush had reported it before this one
+    /// began.
     /// </exception>
     Task FlushAsync(CancellationToken cancellationToken = default);
 

@@ -93,11 +93,12 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
     public ValueTask EnqueueAsync(KafkaMessage<TKey, TValue> message, CancellationToken cancellationToken = default) =>
         Enqueue(message, result: null, cancellationToken);
 
-    public async Task FlushAsync(CancellationToken cancellationToken = default)
-    {
-        ObjectDisposedException.ThrowIf(IsClosed, this);
-        await _unawaitedFailures.ReportAfter(() => _producer.Flush(cancellationToken)).ConfigureAwait(false);
-    }
+    public Task FlushAsync(CancellationToken cancellationToken = default) =>
+        _unawaitedFailures.ReportAfter(() =>
+        {
+            ObjectDisposedException.ThrowIf(IsClosed, this);
+            return _producer.Flush(cancellationToken);
+        });
 
     public async Task<IKafkaTransaction> BeginTransactionAsync(CancellationToken cancellationToken = default)
     {
@@ -117,7 +118,16 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
     public Task CloseAsync(CancellationToken cancellationToken = default) =>
         CloseAsync(_context.CloseTimeLeft, cancellationToken);
 
-    public async Task CloseAsync(TimeSpan timeout, CancellationToken cancellationToken = default)
+    public Task CloseAsync(TimeSpan timeout, CancellationToken cancellationToken = default) =>
+        _unawaitedFailures.ReportAfterClose(() => Close(timeout, cancellationToken));
+
+    public ValueTask DisposeAsync() => new(CloseAsync());
+
+    /// <summary>For service containers that are disposed synchronously.</summary>
+    public void Dispose() => CloseAsync().GetAwaiter().GetResult();
+
+    /// <summary>Returns false if the producer was closed before.</summary>
+    private async Task<bool> Close(TimeSpan timeout, CancellationToken cancellationToken)
     {
         using var timeoutSource = _context.CreateTimeoutSource(timeout, cancellationToken);
         if (Interlocked.Exchange(ref _isClosed, 1) != 0)
@@ -126,7 +136,7 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
             await _closeEnded
                 .Task.WaitAsync(timeoutSource.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            return;
+            return false;
         }
 
         // The producers and consumers that close during one shutdown share one timeout, which this wait uses up.
@@ -141,14 +151,8 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
         }
 
         _context.Unregister(this);
-        if (_unawaitedFailures.Take() is { } failure)
-            throw failure;
+        return true;
     }
-
-    public ValueTask DisposeAsync() => new(CloseAsync());
-
-    /// <summary>For service containers that are disposed synchronously.</summary>
-    public void Dispose() => CloseAsync().GetAwaiter().GetResult();
 
     /// <param name="result">
     /// Receives the delivery for <c>SendAsync</c>. Null for <c>EnqueueAsync</c>, whose caller does not wait for it.
@@ -170,7 +174,8 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
         {
             ArgumentNullException.ThrowIfNull(message);
             ArgumentException.ThrowIfNullOrEmpty(message.Topic);
-            var send = new SendCall(message, result, _unawaitedFailures.NextFlushNumber);
+            var caller = result is null ? _unawaitedFailures.Callers.BeginEnqueue() : null;
+            var send = new SendCall(message, result, caller, _unawaitedFailures.NextFlushNumber);
             var previousSend = _sendsInPreparation.LastPendingSend(message.Topic);
             // A current span needs the slow path even without listeners, because its context goes into the headers.
             var canSkipPreparation =
@@ -210,10 +215,12 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
         var topic = message.Topic;
         // Copy the headers, because tracing and serializers may add to them.
         var headers = new KafkaHeaders(message.Headers?.ToProtocol() ?? []);
+        // A message that already has a trace, as one from an outbox does, keeps it.
+        var ownTrace = KafkaTelemetry.ExtractTraceContext(headers);
         var telemetry = KafkaTelemetry.HasSendListeners
-            ? new SendTelemetry(topic, _context.Options.ClientId, message.IsTombstone)
+            ? new SendTelemetry(topic, _context.Options.ClientId, message.IsTombstone, ownTrace)
             : null;
-        if ((telemetry?.Span ?? Activity.Current) is { } span)
+        if (ownTrace == default && (telemetry?.Span ?? Activity.Current) is { } span)
             KafkaTelemetry.InjectTraceContext(span, headers);
         try
         {
@@ -280,6 +287,7 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
             Headers = headers?.ToProtocol() ?? [],
             TimestampMs = message.Timestamp?.ToUnixTimeMilliseconds(),
             FlushNumber = send.FlushNumber,
+            Caller = send.Caller,
         };
         // The observer releases the record's buffer space after delivery. Without a result or telemetry to report, the
         // buffer chunk itself is the observer, which saves an allocation.
@@ -336,6 +344,7 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
     private readonly record struct SendCall(
         KafkaMessage<TKey, TValue> Message,
         TaskCompletionSource<KafkaDelivery>? Result,
+        EnqueueCallers.Caller? Caller,
         long FlushNumber
     )
     {

@@ -121,7 +121,7 @@ internal sealed class SendBuffer(int bufferBytes, DeliveryFailures failures)
         public void Failed(ProducerRecord record, BrokerException why)
         {
             Release();
-            owner._failures.Add(record.Topic, record.FlushNumber, why);
+            owner._failures.Add(record, why);
         }
     }
 }
