@@ -21,7 +21,7 @@ internal sealed class AutoCommitTimer(ConsumerOptions options, TimeProvider time
     }
 
     /// <summary>
-    /// Returns whether this commit must include the unchanged offsets too. A consumer that assigns its own partitions
+    /// Returns whether the stored offsets must be committed again. A consumer that assigns its own partitions
     /// needs that, because the offsets of a group without members expire some time after their last commit.
     /// </summary>
     public bool TryBeginRenewal()

@@ -77,6 +77,19 @@ internal sealed class CommitQueue(
     }
 
     /// <summary>
+    /// Queues one attempt to commit the assigned partitions' stored offsets again, so that they do not expire. It reads
+    /// them from the coordinator, because the consumer's own positions would undo a reset from outside.
+    /// </summary>
+    public void Renew(CancellationToken cancellation)
+    {
+        var topicIds = assigned.ToDictionary(entry => entry.Key, entry => entry.Value.TopicId);
+        if (topicIds.Count == 0)
+            return;
+        _last = null;
+        Idle = WhenEnded(Idle, SendRenewal(Idle, topicIds, cancellation));
+    }
+
+    /// <summary>
     /// Keeps the queued commits from using a later generation, in which they could overwrite the offsets of the
     /// partitions' next owner.
     /// </summary>
@@ -86,6 +99,21 @@ internal sealed class CommitQueue(
     {
         await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await earlier.ConfigureAwait(false);
+    }
+
+    /// <summary>A failure is ignored, because the next renewal repeats the attempt.</summary>
+    private async Task SendRenewal(
+        Task earlierCommits,
+        Dictionary<TopicPartition, Uuid?> topicIds,
+        CancellationToken cancellation
+    )
+    {
+        await earlierCommits.WaitAsync(cancellation).ConfigureAwait(false);
+        var details = new OffsetDetails();
+        var stored = await groupOffsets.FetchCommitted(topicIds.Keys, cancellation, details).ConfigureAwait(false);
+        await groupOffsets
+            .Commit(stored, MemberIdentity.None, cancellation, topicIds.GetValueOrDefault, details.Metadata)
+            .ConfigureAwait(false);
     }
 
     private async Task SendWithRetries(QueuedCommit commit, CancellationToken cancellation)

@@ -394,6 +394,9 @@ public sealed class Consumer : IAsyncDisposable
     internal Task StartBackgroundCommit(IReadOnlyDictionary<TopicPartition, Offset> offsets) =>
         StartCommit(offsets, withRetries: false, _closed.Token);
 
+    /// <inheritdoc cref="CommitQueue.Renew"/>
+    internal void RenewOffsets() => _commits?.Renew(_closed.Token);
+
     /// <summary>
     /// Waits for one attempt to get the metadata, the committed offsets and the start offsets, unless a partition can
     /// be fetched. A poll without a timeout thus resolves a seek, and a loop of such polls does not spin at the start.

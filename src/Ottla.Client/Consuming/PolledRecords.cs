@@ -13,8 +13,9 @@ namespace Ottla.Client.Consuming;
 /// records, and the next poll returns the last two again. Closing the consumer commits only the two processed records.
 /// </para>
 /// <para>
-/// The indexer tracks a <c>for</c> loop in the same way. If the application never reads the list, an explicit commit
-/// covers all records.
+/// The indexer tracks a <c>for</c> loop in the same way, but cannot see the loop's end, so its last record is never
+/// processed. Reading a record ahead of the loop, such as the last one, counts only until the loop's next step. If the
+/// application never reads the list, an explicit commit covers all records.
 /// </para>
 /// <para>
 /// Another thread may still read the list during the next poll. The consumer then uses the counts as they are at that
@@ -23,8 +24,18 @@ namespace Ottla.Client.Consuming;
 /// </remarks>
 internal sealed class PolledRecords(List<ConsumedRecord> records) : IReadOnlyList<ConsumedRecord>
 {
-    private int _received;
+    private int _receivedByEnumerator;
+    private int _processedByEnumerator;
     private int _activeEnumerators;
+
+    /// <summary>The records that were read by index. Null until the first.</summary>
+    private bool[]? _wasIndexed;
+
+    /// <summary>How many records at the start of the list have all been read by index.</summary>
+    private int _indexedPrefix;
+
+    /// <summary>The index that was read last, or -1 if an enumerator has moved since.</summary>
+    private int _lastIndex = -1;
 
     public int Count => records.Count;
 
@@ -32,7 +43,7 @@ internal sealed class PolledRecords(List<ConsumedRecord> records) : IReadOnlyLis
     /// How many records an explicit commit covers: those that the application has received, or all if it has not
     /// iterated over the list.
     /// </summary>
-    public int CountForCommit => _received == 0 ? records.Count : _received;
+    public int CountForCommit => Received == 0 ? records.Count : Received;
 
     /// <summary>
     /// How many records the next poll treats as read; it returns the others again. An enumeration that is still running
@@ -41,20 +52,20 @@ internal sealed class PolledRecords(List<ConsumedRecord> records) : IReadOnlyLis
     public int CountForNextPoll => Volatile.Read(ref _activeEnumerators) > 0 ? records.Count : CountForCommit;
 
     /// <summary>How many records closing the consumer commits: the processed ones.</summary>
-    public int CountForClose { get; private set; }
+    public int CountForClose => Math.Max(_processedByEnumerator, Math.Min(_indexedPrefix, _lastIndex));
+
+    private int Received => Math.Max(_receivedByEnumerator, Math.Max(_indexedPrefix, _lastIndex + 1));
 
     public ConsumedRecord this[int index]
     {
         get
         {
             var record = records[index];
-            // Reading only the first record by index, for example to get its partition, does not start a loop.
-            var received = index == 0 ? 0 : index + 1;
-
-            // The end of a for loop cannot be detected, so the last record counts as processed as soon as it is
-            // received.
-            var isLast = index + 1 == records.Count;
-            Advance(received, processed: isLast ? index + 1 : index);
+            _wasIndexed ??= new bool[records.Count];
+            _wasIndexed[index] = true;
+            while (_indexedPrefix < records.Count && _wasIndexed[_indexedPrefix])
+                _indexedPrefix++;
+            _lastIndex = index;
             return record;
         }
     }
@@ -96,9 +107,8 @@ internal sealed class PolledRecords(List<ConsumedRecord> records) : IReadOnlyLis
 
     private void Advance(int received, int processed)
     {
-        if (received > _received)
-            _received = received;
-        if (processed > CountForClose)
-            CountForClose = processed;
+        _receivedByEnumerator = Math.Max(_receivedByEnumerator, received);
+        _processedByEnumerator = Math.Max(_processedByEnumerator, processed);
+        _lastIndex = -1;
     }
 }

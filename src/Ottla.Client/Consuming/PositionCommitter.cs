@@ -26,9 +26,9 @@ internal sealed class PositionCommitter(
         CollectPending();
         if (!timer.TryBeginCommit())
             return;
-        if (isAssignedManually && timer.TryBeginRenewal())
-            ForgetCommittedOffsets();
         _pending = CommitChangedPositions(closed);
+        if (isAssignedManually && timer.TryBeginRenewal())
+            commits.Renew(closed);
     }
 
     /// <summary>Commits the positions that are not known to be committed, without retries.</summary>

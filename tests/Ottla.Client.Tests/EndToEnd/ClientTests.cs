@@ -176,7 +176,7 @@ public sealed class ClientTests(SharedNode node) : IClassFixture<SharedNode>
             }
         );
         var first = await consumer.Poll(TimeoutMs);
-        TopicPartition paused = new("paused", first[0].Partition),
+        TopicPartition paused = new("paused", first.Select(record => record.Partition).Distinct().Single()),
             other = new("paused", 1 - paused.Partition);
         consumer.Pause(paused, true);
         Assert.Equal(Enumerable.Range(0, Each), await Offsets(other, Each));

@@ -32,18 +32,32 @@ public sealed class UnreadRecordsTests(SharedNode node) : IClassFixture<SharedNo
         Assert.Equal(failing, await Committed(partition));
     }
 
-    [Fact]
-    public async Task Closing_commits_up_to_the_index_at_which_a_loop_stopped()
+    [Theory]
+    [InlineData(4, false)]
+    [InlineData(4, true)]
+    [InlineData(Records - 1, false)]
+    public async Task Closing_commits_up_to_the_index_at_which_a_loop_stopped(int failing, bool readsLastFirst)
     {
-        var partition = await Fill("indexed");
+        var partition = await Fill($"indexed-{failing}-{readsLastFirst}");
         await using (var consumer = Subscribed(partition))
         {
             var records = await PollSome(consumer);
-            for (var i = 0; i <= 4; i++)
+            if (readsLastFirst)
+                Assert.Equal(Records - 1, records[^1].Offset.Value);
+            for (var i = 0; i <= failing; i++)
                 Assert.Equal(i, records[i].Offset.Value);
         }
 
-        Assert.Equal(4, await Committed(partition));
+        Assert.Equal(failing, await Committed(partition));
+    }
+
+    [Fact]
+    public async Task The_next_poll_continues_an_indexed_loop_that_stopped_at_its_first_record()
+    {
+        var partition = await Fill("first");
+        await using var consumer = Subscribed(partition);
+        Assert.Equal(0, (await PollSome(consumer))[0].Offset.Value);
+        Assert.Equal(new Offset(1), consumer.Position(partition));
     }
 
     [Fact]

@@ -6,7 +6,9 @@ using Ottla.Runtime.Platform;
 
 namespace Ottla.Client.Tests.Typed;
 
-/// <summary>The offsets of a group without members expire unless they are committed again.</summary>
+/// <summary>
+/// The offsets of a group without members expire unless they are committed again, which must not undo a reset.
+/// </summary>
 public sealed class OffsetRenewalTests : OwnClusterTests
 {
     private static readonly KafkaPartition Partition = new("t", 0);
@@ -32,6 +34,7 @@ public sealed class OffsetRenewalTests : OwnClusterTests
         var reading = consumer.ConsumeAsync().CountAsync();
         await AssertRenewal();
         await consumer.CloseAsync();
+        Assert.Equal(0, await Committed());
         Assert.Equal(1, await reading);
     }
 
@@ -62,8 +65,16 @@ public sealed class OffsetRenewalTests : OwnClusterTests
     {
         await TestWait.Until(Committed, offset => offset == 1);
         await Kafka.Admin.SetCommittedOffsetsAsync("g", new Dictionary<KafkaPartition, long> { [Partition] = 0 });
-        _time.Skip(TimeSpan.FromSeconds(30));
-        await TestWait.Until(Committed, offset => offset == 1);
+
+        // The second renewal is sent only after the first has been stored.
+        for (var renewals = 0; renewals < 2; renewals++)
+        {
+            using var renewal = Broker.Faults.DelayNext("OffsetCommit", TimeSpan.FromMilliseconds(1));
+            _time.Skip(TimeSpan.FromSeconds(30));
+            await renewal.WaitAsync();
+        }
+
+        Assert.Equal(0, await Committed());
     }
 
     /// <summary>The system's clock, whose timestamps the test can move ahead.</summary>

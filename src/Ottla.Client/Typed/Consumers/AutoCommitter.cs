@@ -37,10 +37,10 @@ internal sealed class AutoCommitter(ConsumerState state, ConsumerOptions options
             throw failure;
         if (!_timer.TryBeginCommit())
             return;
-        if (state.IsAssignedManually && _timer.TryBeginRenewal())
-            _lastCommittedOffsets.Clear();
         if (TakeChangedPositions() is { Count: > 0 } positions)
             _periodicCommit = FailureOf(state.Consumer.StartBackgroundCommit(positions), logsTimeout: false);
+        if (state.IsAssignedManually && _timer.TryBeginRenewal())
+            state.Consumer.RenewOffsets();
     }
 
     /// <summary>Commits the positions that are not known to be committed, behind any commit in flight.</summary>
