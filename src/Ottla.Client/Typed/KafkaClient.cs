@@ -173,6 +173,10 @@ public sealed class KafkaClient : IKafkaClient, IDisposable
     /// <summary>Does the same as <see cref="DisposeAsync"/>, but blocks the calling thread.</summary>
     public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
 
+    /// <inheritdoc cref="ShareGroupConfig.Read"/>
+    internal Task<ShareGroupConfig> ReadShareGroupConfig(string groupId, CancellationToken cancellation) =>
+        ShareGroupConfig.Read(_admin, groupId, cancellation);
+
     private KafkaProducer<TKey, TValue> NewProducer<TKey, TValue>(
         IKafkaSerializer<TValue>? valueSerializer,
         Action<KafkaProducerOptions<TKey, TValue>>? configure
@@ -231,12 +235,16 @@ public sealed class KafkaClient : IKafkaClient, IDisposable
     {
         ArgumentException.ThrowIfNullOrEmpty(groupId);
         Warn(IgnoredSettings.FindForShareConsumer(groupId, options, _consumerDefaults, _properties));
+        var isolationCheck = IgnoredSettings.ChoosesReadCommitted(options, _properties)
+            ? new ShareIsolationCheck(_admin, groupId, _context.Time, _context.Log)
+            : null;
         return CreateAndRegister(
             () =>
                 new KafkaShareConsumer<TKey, TValue>(
                     _context,
                     new RecordDecoder<TKey, TValue>(options),
-                    options.ToShareOptions(groupId, _properties)
+                    options.ToShareOptions(groupId, _properties),
+                    isolationCheck
                 ),
             isProducer: false
         );

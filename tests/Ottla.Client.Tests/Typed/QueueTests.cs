@@ -1,4 +1,5 @@
 using Ottla.Client.Consuming.Shares;
+using Ottla.Client.Settings;
 
 namespace Ottla.Client.Tests.Typed;
 
@@ -108,6 +109,45 @@ public sealed class QueueTests : OwnClusterTests
 
         Assert.Equal(expected, limit.Next());
     }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_worker_that_has_chosen_ReadCommitted_reads_only_from_such_a_group(bool usesProperty)
+    {
+        await Fill(1);
+        await using var client = NewClient(options =>
+        {
+            if (usesProperty)
+                options.Properties["isolation.level"] = "read_committed";
+            else
+                options.Consumer.IsolationLevel = KafkaIsolationLevel.ReadCommitted;
+        });
+        var worker = client.CreateShareConsumer<string, string>("g");
+        Broker.Faults.FailNext("DescribeConfigs", "REQUEST_TIMED_OUT");
+        var refused = await Assert.ThrowsAsync<SettingException>(() => FirstJob(worker));
+        Assert.Contains("share.isolation.level", refused.Message);
+
+        await Kafka.Admin.SetGroupConfigAsync("g", "share.isolation.level", "read_committed");
+        Assert.Equal(1, (await FirstJob(worker)).DeliveryCount);
+        Assert.DoesNotContain("IsolationLevel", Logs.Text);
+    }
+
+    [Fact]
+    public async Task A_worker_that_may_not_read_the_isolation_level_only_warns()
+    {
+        await Fill(1);
+        Broker.Faults.FailNext("DescribeConfigs", "GROUP_AUTHORIZATION_FAILED");
+        await FirstJob(
+            Kafka.CreateShareConsumer<string, string>("g", options =>
+                options.IsolationLevel = KafkaIsolationLevel.ReadCommitted
+            )
+        );
+        Assert.Contains("may not read the group's config", Logs.Text);
+    }
+
+    private Task<KafkaRecord<string, string>> FirstJob(IKafkaShareConsumer<string, string> worker) =>
+        worker.ConsumeAsync("jobs", Stop.Token).FirstAsync().AsTask();
 
     private async Task Fill(int count, params (string Name, string Value)[] configs)
     {

@@ -56,7 +56,7 @@ public sealed class WarningTests : OwnClusterTests
         client.CreateShareConsumer<string, string>("s", options =>
             (options.AutoOffsetReset, options.IsolationLevel) = (
                 KafkaOffsetReset.Earliest,
-                KafkaIsolationLevel.ReadCommitted
+                KafkaIsolationLevel.ReadUncommitted
             )
         );
         string[] expected =

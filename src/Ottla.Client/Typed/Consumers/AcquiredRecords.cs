@@ -81,6 +81,12 @@ internal sealed class AcquiredRecords(
     /// <summary>Forgets the current record without an acknowledgement, because its lock is lost.</summary>
     public void ForgetCurrent() => _current = null;
 
+    public async Task<int> FindHighestDeliveryCount()
+    {
+        EnqueueRecords(await fetcher.CollectCompletedFetches().ConfigureAwait(false));
+        return CurrentAndWaiting.Max(entry => entry.Record.DeliveryCount) ?? 0;
+    }
+
     public void ReleaseWaiting()
     {
         _acquireLimit.RecordReleased(_waiting.Count);

@@ -16,6 +16,9 @@ public interface IKafkaShareConsumer<TKey, TValue> : IAsyncDisposable
     /// <exception cref="BrokerException">
     /// An error that is not retriable, such as a cluster without share groups.
     /// </exception>
+    /// <exception cref="Settings.SettingException">
+    /// The application has set <c>IsolationLevel</c> to <c>ReadCommitted</c>, but the group's config differs.
+    /// </exception>
     IAsyncEnumerable<KafkaRecord<TKey, TValue>> ConsumeAsync(
         IEnumerable<string> topics,
         CancellationToken cancellationToken = default

@@ -32,6 +32,7 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
     private readonly ClientContext _context;
     private readonly RecordDecoder<TKey, TValue> _decoder;
     private readonly string _groupId;
+    private readonly ShareIsolationCheck? _isolationCheck;
     private readonly ShareFetcher _fetcher;
     private readonly AcquiredRecords _records;
     private readonly ConsumerLifetime _lifetime = new();
@@ -50,9 +51,15 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
     /// </summary>
     private AcknowledgeType? _currentAcknowledgement;
 
-    public KafkaShareConsumer(ClientContext context, RecordDecoder<TKey, TValue> decoder, ShareConsumerOptions options)
+    public KafkaShareConsumer(
+        ClientContext context,
+        RecordDecoder<TKey, TValue> decoder,
+        ShareConsumerOptions options,
+        ShareIsolationCheck? isolationCheck
+    )
     {
         options.Validate();
+        _isolationCheck = isolationCheck;
         (_context, _decoder, _groupId) = (context, decoder, options.GroupId);
         _fetcher = new ShareFetcher(new Cluster(context.Options, context.NewPlatform()), options);
         _records = new AcquiredRecords(_fetcher, options, _context.Time, context.Log);
@@ -60,6 +67,9 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
 
     /// <inheritdoc cref="ShareFetcher.FirstFetch"/>
     public Task FirstFetch => _fetcher.FirstFetch;
+
+    /// <summary>Null outside a hosted queue worker.</summary>
+    public IShareConsumerOwner? Owner { get; set; }
 
     public IAsyncEnumerable<KafkaRecord<TKey, TValue>> ConsumeAsync(
         IEnumerable<string> topics,
@@ -105,6 +115,29 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
 
     public ValueTask DisposeAsync() => new(CloseAsync());
 
+    /// <summary>The highest delivery count among the records that the consumer holds, or 0.</summary>
+    public async Task<int> FindHighestDeliveryCount()
+    {
+        await _recordsGate.WaitAsync().ConfigureAwait(false);
+        try
+        {
+            return _lifetime.IsClosing ? 0 : await _records.FindHighestDeliveryCount().ConfigureAwait(false);
+        }
+        finally
+        {
+            _recordsGate.Release();
+        }
+    }
+
+    /// <summary>Waits until the fetches that are in flight have ended. It throws only if it is cancelled.</summary>
+    public async Task WaitForFetches(CancellationToken cancellation)
+    {
+        await _recordsGate.WaitAsync(cancellation).ConfigureAwait(false);
+        var fetches = _fetcher.InFlightFetches;
+        _recordsGate.Release();
+        await Task.WhenAny(fetches).WaitAsync(cancellation).ConfigureAwait(false);
+    }
+
     private void SetAcknowledgement(KafkaRecord<TKey, TValue> record, AcknowledgeType acknowledgement)
     {
         ArgumentNullException.ThrowIfNull(record);
@@ -124,12 +157,18 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
         var renewalLoop = AcknowledgeAndRenewPeriodically(timer);
         try
         {
+            if (_isolationCheck is not null)
+                await _isolationCheck.Verify(stop.Token).ConfigureAwait(false);
             await Subscribe(topics).ConfigureAwait(false);
             while (!stop.IsCancellationRequested && !renewalLoop.IsFaulted)
             {
                 var record = await AcknowledgeAndGetNext(stop.Token).ConfigureAwait(false);
                 if (record is null)
+                {
+                    await IdleIfPaused(stop.Token).ConfigureAwait(false);
                     continue;
+                }
+
                 var decoded = await DecodeWithRetries(record, stop.Token).ConfigureAwait(false);
                 if (decoded is null)
                     continue;
@@ -176,6 +215,8 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
         {
             stop.ThrowIfCancellationRequested();
             AcknowledgeCurrent();
+            if (Owner is { IsPaused: true })
+                return null;
             var next = await _records.Next(stop).ConfigureAwait(false);
             _current = next;
             return next;
@@ -188,6 +229,14 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
         {
             _recordsGate.Release();
         }
+    }
+
+    private async Task IdleIfPaused(CancellationToken stop)
+    {
+        if (Owner is not { IsPaused: true })
+            return;
+        await Task.Delay(TimeSpan.FromMilliseconds(ConsumerLifetime.PollTimeoutMs), _context.Time, stop)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>
@@ -255,6 +304,12 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
     private async Task EndLoop()
     {
         using var shutdownTimer = _context.Shutdown.CountWaitTime();
+        if (Owner is not null)
+        {
+            using var limit = _context.CreateTimeoutSource(_context.LoopCommitTimeLeft / 2, _closeTimedOut.Token);
+            await Owner.WaitUntilNoneFetches(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
         await _recordsGate.WaitAsync(CancellationToken.None).ConfigureAwait(false);
         try
         {

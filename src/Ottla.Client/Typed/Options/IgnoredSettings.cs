@@ -85,7 +85,7 @@ internal static class IgnoredSettings
         var warnings = new List<string>();
         if (setsOffsetReset)
             Warn(nameof(options.AutoOffsetReset), GroupConfigAdvice("auto.offset.reset"));
-        if (setsIsolationLevel)
+        if (setsIsolationLevel && !ChoosesReadCommitted(options, overrides))
             Warn(nameof(options.IsolationLevel), GroupConfigAdvice("isolation.level"));
         if (options.SessionTimeout != inherited.SessionTimeout)
             Warn(nameof(options.SessionTimeout), GroupConfigAdvice("session.timeout.ms"));
@@ -116,6 +116,14 @@ internal static class IgnoredSettings
         string GroupConfigAdvice(string name) =>
             $"Set the group's config instead: Admin.SetGroupConfigAsync(\"{groupId}\", \"share.{name}\", \"{settings.Text(name, "")}\").";
     }
+
+    /// <summary>
+    /// Whether the application has set <c>ReadCommitted</c>, which <see cref="ShareIsolationCheck"/> enforces.
+    /// </summary>
+    public static bool ChoosesReadCommitted(KafkaConsumerOptions options, IDictionary<string, string> overrides) =>
+        overrides.TryGetValue("isolation.level", out var level)
+            ? level.Trim().Equals("read_committed", StringComparison.OrdinalIgnoreCase)
+            : options.ChosenIsolationLevel == KafkaIsolationLevel.ReadCommitted;
 
     private static bool HasRebalanceCallbacks<TKey, TValue>(KafkaConsumerOptions<TKey, TValue> options) =>
         options.OnPartitionsAssigned is not null
