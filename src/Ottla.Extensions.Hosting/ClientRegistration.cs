@@ -121,7 +121,7 @@ internal sealed class ClientRegistration
             provider.GetClientService<KafkaClient>(_key)
         );
         services.TryAddKeyedSingleton(_key, (provider, _) => provider.GetClientService<IKafkaClient>(_key).Admin);
-        services.TryAddKeyedSingleton<ConsumerFailures>(_key);
+        services.AddConsumerStatus(_key);
         services.TryAddKeyedSingleton<ShareGroupStartupWaiter>(_key);
         return this;
     }

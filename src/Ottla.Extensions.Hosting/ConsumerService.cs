@@ -32,6 +32,10 @@ internal sealed class ConsumerService<TKey, TValue>(IServiceProvider services, H
     private readonly ConsumerFailures _failures = services.GetClientService<ConsumerFailures>(handler.ClientKey);
     private readonly IHostApplicationLifetime? _lifetime = services.GetService<IHostApplicationLifetime>();
     private readonly TimeProvider _clientTime = services.GetRequiredService<ClientPlatform>().Time;
+
+    /// <summary>The clock of all retry delays, which a test can replace.</summary>
+    private readonly TimeProvider _time = services.GetService<TimeProvider>()
+        ?? services.GetRequiredService<ClientPlatform>().Time;
     private readonly KafkaHandlerOptions<TKey, TValue> _options = handler.Options;
     private readonly List<Member> _members = [];
     private FailedRecordWriter? _failedRecordWriter;
@@ -45,7 +49,7 @@ internal sealed class ConsumerService<TKey, TValue>(IServiceProvider services, H
         var client = services.GetClientService<IKafkaClient>(handler.ClientKey);
         CreateMembers(client);
         if (_options.DeadLetterTopic is not null || _options.RetryTopics.Count > 0)
-            _failedRecordWriter = new FailedRecordWriter(client, handler.GroupId, _log);
+            _failedRecordWriter = new FailedRecordWriter(client, handler.GroupId, _time, _log);
         await base.StartAsync(cancellationToken).ConfigureAwait(false);
         if (handler.Kind != HandlerKind.Queue || client is not KafkaClient kafka)
             return;
@@ -95,7 +99,7 @@ internal sealed class ConsumerService<TKey, TValue>(IServiceProvider services, H
     private void CreateMembers(IKafkaClient client)
     {
         if (handler.Kind == HandlerKind.Queue)
-            _members.AddRange(Enumerable.Range(0, _options.MaxConcurrency).Select(_ => CreateQueueWorker(client)));
+            CreateQueueMembers(client);
         else
             _members.Add(CreateConsumer(client));
         if (_options.RetryTopics.Count > 0)
@@ -136,9 +140,16 @@ internal sealed class ConsumerService<TKey, TValue>(IServiceProvider services, H
         // A retry uses the records that are being handled to detect that a rebalance has revoked them. Share consumers
         // and custom consumer types do not track them, so the value is null there.
         var recordsInProgress = (member.Consumer as KafkaConsumer<TKey, TValue>)?.Current;
-        var time = services.GetService<TimeProvider>() ?? _clientTime;
-        var retryWaiter = new RetryWaiter<TKey, TValue>(recordsInProgress, time, stopping);
-        return new(services, handler, _failedRecordWriter, retryWaiter, _log, stopping, _handlerCancellation.Token);
+        var retryWaiter = new RetryWaiter<TKey, TValue>(recordsInProgress, _time, _clientTime, stopping);
+        var runner = new HandlerRunner<TKey, TValue>(
+            services,
+            handler,
+            retryWaiter,
+            _log,
+            stopping,
+            _handlerCancellation.Token
+        );
+        return new(runner, handler, _failedRecordWriter, retryWaiter, _log, stopping, _handlerCancellation.Token);
     }
 
     private void Configure(KafkaConsumerOptions<TKey, TValue> consumer)
@@ -210,19 +221,19 @@ internal sealed class ConsumerService<TKey, TValue>(IServiceProvider services, H
                     GroupInstanceId = effective.GroupInstanceId is { } id ? $"{id}-retry" : null,
                 };
         });
-        var reader = new RetryTopicReader<TKey, TValue>(consumer, handler, _clientTime);
+        var reader = new RetryTopicReader<TKey, TValue>(consumer, handler, _time);
         return new Member(consumer, reader.Run, consumer.CloseAsync);
     }
 
-    private Member CreateQueueWorker(IKafkaClient client)
+    private void CreateQueueMembers(IKafkaClient client)
     {
-        var consumer = client.CreateShareConsumer<TKey, TValue>(handler.GroupId, Configure);
-        return new Member(consumer, ReadJobs, consumer.CloseAsync);
-
-        async Task ReadJobs(RecordProcessor<TKey, TValue> processor, CancellationToken stopping)
+        var worker = new QueueWorker<TKey, TValue>(services, client, handler, _time, _log);
+        for (var count = 0; count < _options.MaxConcurrency; count++)
         {
-            await foreach (var record in consumer.ConsumeAsync(_options.Topics, stopping).ConfigureAwait(false))
-                await processor.ProcessShareRecord(record, consumer).ConfigureAwait(false);
+            var consumer = worker.AddConsumer(Configure);
+            _members.Add(
+                new(consumer, (processor, stopping) => worker.Run(consumer, processor, stopping), consumer.CloseAsync)
+            );
         }
     }
 

@@ -22,6 +22,12 @@ public static class DeadLetterHeaders
     /// <summary>The consumer group that failed to process it.</summary>
     public const string Group = HostedDeadLetters.GroupHeader;
 
+    /// <summary>
+    /// When the record was written to its retry topic, in milliseconds since the Unix epoch. Unlike the record's
+    /// timestamp, it follows the application's <see cref="TimeProvider"/>.
+    /// </summary>
+    internal const string RetryTimestamp = HostedDeadLetters.HeaderPrefix + "retry.timestamp";
+
     /// <summary>The full name of the last exception's type.</summary>
     public const string ExceptionType = "dead-letter.exception.type";
 

@@ -16,7 +16,8 @@ namespace Ottla.Extensions.Hosting;
 /// If the copy is too large for the topic, it tries in this order: with compression, without the value, and with
 /// nothing but the origin headers.
 /// </remarks>
-internal sealed class FailedRecordWriter(IKafkaClient client, string groupId, ILogger log) : IAsyncDisposable
+internal sealed class FailedRecordWriter(IKafkaClient client, string groupId, TimeProvider time, ILogger log)
+    : IAsyncDisposable
 {
     private const int ExceptionMessageCharsMax = 1_000;
 
@@ -40,13 +41,14 @@ internal sealed class FailedRecordWriter(IKafkaClient client, string groupId, IL
 
     /// <summary>
     /// Writes a copy of the record. Returns false if it is too large for the topic and
-    /// <paramref name="mayOmitContents"/> is false.
+    /// <paramref name="isDeadLetter"/> is false.
     /// </summary>
     /// <param name="isFromRetryTopic">
     /// The record comes from a retry topic, so its headers already name its origin.
     /// </param>
-    /// <param name="mayOmitContents">
-    /// Whether a record that is too large may be replaced by one without a value, whose headers identify the original.
+    /// <param name="isDeadLetter">
+    /// False for a retry topic. A dead letter that is too large is replaced by one without a value, whose headers
+    /// identify the original.
     /// </param>
     /// <exception cref="BrokerException">The record was not written.</exception>
     public async Task<bool> Write<TKey, TValue>(
@@ -54,17 +56,20 @@ internal sealed class FailedRecordWriter(IKafkaClient client, string groupId, IL
         KafkaRecord<TKey, TValue> record,
         bool isFromRetryTopic,
         Exception error,
-        bool mayOmitContents,
+        bool isDeadLetter,
         CancellationToken cancellationToken
     )
     {
         var headers = HeadersOf(record, isFromRetryTopic, error);
+        headers[DeadLetterHeaders.RetryTimestamp] = isDeadLetter
+            ? null
+            : time.GetUtcNow().ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture);
         var copy = new RawMessage(topic, record.RawKey, record.RawValue) { Headers = headers };
         if (await SendUnlessTooLarge(_producer, copy, cancellationToken).ConfigureAwait(false))
             return true;
         if (await SendUnlessTooLarge(_compressingProducer.Value, copy, cancellationToken).ConfigureAwait(false))
             return true;
-        if (!mayOmitContents)
+        if (!isDeadLetter)
             return false;
 
         // The value is empty, because null would be a tombstone.

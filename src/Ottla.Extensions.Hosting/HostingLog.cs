@@ -95,4 +95,11 @@ internal static partial class HostingLog
         Message = "Group {Group}: {Record} is too large for {Topic}, so {Outcome}. Raise the topic's max.message.bytes"
     )]
     public static partial void LogTooLarge(ILogger logger, string group, string record, string topic, string outcome);
+
+    [LoggerMessage(
+        EventId = 10,
+        Level = LogLevel.Warning,
+        Message = "Group {Group}: {Record} waits for an unavailable dependency; retrying in {Delay}"
+    )]
+    public static partial void LogOutage(ILogger logger, Exception error, string group, string record, TimeSpan delay);
 }

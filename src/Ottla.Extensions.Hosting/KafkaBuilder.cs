@@ -50,7 +50,7 @@ public sealed class KafkaBuilder
         Action<KafkaHandlerOptions<TKey, TValue>>? configure = null
     )
         where THandler : class, IKafkaHandler<TKey, TValue> =>
-        AddConsumer(groupId, topic, RegisterScopedHandler<TKey, TValue, THandler>(), configure);
+        AddConsumer(groupId, topic, ScopedHandlers.Register<TKey, TValue, THandler>(Services), configure);
 
     /// <summary>Runs a consumer for JSON values as a hosted service.</summary>
     /// <exception cref="ArgumentException">An option is invalid.</exception>
@@ -61,7 +61,7 @@ public sealed class KafkaBuilder
         Action<KafkaHandlerOptions<TKey, TValue>>? configure = null
     )
         where THandler : class, IKafkaHandler<TKey, TValue> =>
-        AddConsumer(groupId, topic, valueType, RegisterScopedHandler<TKey, TValue, THandler>(), configure);
+        AddConsumer(groupId, topic, valueType, ScopedHandlers.Register<TKey, TValue, THandler>(Services), configure);
 
     /// <summary>Runs a consumer, with a delegate that receives the services of a new scope.</summary>
     /// <exception cref="ArgumentException">An option is invalid.</exception>
@@ -97,6 +97,37 @@ public sealed class KafkaBuilder
             AsBatchHandler(handler),
             configure
         );
+
+    /// <summary>
+    /// Runs a consumer that passes each record to the handler of its event type, as a hosted service.
+    /// </summary>
+    /// <remarks>The records of one key stay in order, whatever their types are.</remarks>
+    /// <param name="addHandlers">Adds a handler for each type.</param>
+    /// <exception cref="ArgumentException">An option is invalid, or there is no handler.</exception>
+    public KafkaBuilder AddEventConsumer<TKey>(
+        string groupId,
+        string topic,
+        Action<KafkaEventHandlers<TKey>> addHandlers,
+        Action<KafkaHandlerOptions<TKey, object?>>? configure = null
+    )
+    {
+        ArgumentNullException.ThrowIfNull(addHandlers);
+        var handlers = new KafkaEventHandlers<TKey>(Services);
+        addHandlers(handlers);
+        var router = handlers.BuildRouter();
+        var handler = AsBatchHandler<KafkaRecord<TKey, object?>>(router.Handle);
+        return RegisterHostedConsumer<TKey, object?>(HandlerKind.Record, groupId, topic, router, handler, options =>
+        {
+            configure?.Invoke(options);
+            options.ConfigureConsumer += consumer =>
+            {
+                if (consumer.ValueDeserializer != router)
+                    throw new ArgumentException(
+                        "ValueDeserializer has no effect on an event consumer. Pass each type's deserializer to On."
+                    );
+            };
+        });
+    }
 
     /// <summary>Runs a batch consumer as a hosted service.</summary>
     /// <exception cref="ArgumentException">An option is invalid.</exception>
@@ -149,7 +180,7 @@ public sealed class KafkaBuilder
         Action<KafkaHandlerOptions<TKey, TValue>>? configure = null
     )
         where THandler : class, IKafkaHandler<TKey, TValue> =>
-        AddQueueWorker(groupId, topic, RegisterScopedHandler<TKey, TValue, THandler>(), configure);
+        AddQueueWorker(groupId, topic, ScopedHandlers.Register<TKey, TValue, THandler>(Services), configure);
 
     /// <summary>Runs a member of a share group for JSON values as a hosted service.</summary>
     /// <exception cref="ArgumentException">An option is invalid.</exception>
@@ -160,7 +191,7 @@ public sealed class KafkaBuilder
         Action<KafkaHandlerOptions<TKey, TValue>>? configure = null
     )
         where THandler : class, IKafkaHandler<TKey, TValue> =>
-        AddQueueWorker(groupId, topic, valueType, RegisterScopedHandler<TKey, TValue, THandler>(), configure);
+        AddQueueWorker(groupId, topic, valueType, ScopedHandlers.Register<TKey, TValue, THandler>(Services), configure);
 
     /// <summary>Runs a member of a share group, with a delegate that receives the services of a new scope.</summary>
     /// <exception cref="ArgumentException">An option is invalid.</exception>
@@ -240,18 +271,6 @@ public sealed class KafkaBuilder
     {
         ArgumentNullException.ThrowIfNull(handler);
         return (records, scope, cancellationToken) => handler(records[0], scope, cancellationToken);
-    }
-
-    private Func<KafkaRecord<TKey, TValue>, IServiceProvider, CancellationToken, Task> RegisterScopedHandler<
-        TKey,
-        TValue,
-        [DynamicallyAccessedMembers(Constructors)] THandler
-    >()
-        where THandler : class, IKafkaHandler<TKey, TValue>
-    {
-        Services.TryAddScoped<THandler>();
-        return static (record, scope, cancellationToken) =>
-            scope.GetRequiredService<THandler>().HandleAsync(record, cancellationToken);
     }
 
     private Func<

@@ -1,4 +1,5 @@
 using Ottla.Client;
+using Ottla.Runtime;
 
 namespace Ottla.Extensions.Hosting;
 
@@ -9,6 +10,9 @@ namespace Ottla.Extensions.Hosting;
 /// </remarks>
 public sealed class KafkaHandlerOptions<TKey, TValue>
 {
+    /// <summary>The retries in an outage have no limit, so they must not become a busy loop.</summary>
+    private static readonly TimeSpan OutageDelayMin = TimeSpan.FromMilliseconds(100);
+
     /// <summary>The topics to consume. It starts with the one that was passed to <c>AddConsumer</c>.</summary>
     public IList<string> Topics { get; } = [];
 
@@ -51,7 +55,7 @@ public sealed class KafkaHandlerOptions<TKey, TValue>
 
     /// <summary>
     /// Decides whether an exception is retried. Null retries all. A record that cannot be deserialized is never
-    /// retried.
+    /// retried, and a <see cref="DependencyUnavailableException"/> always is.
     /// </summary>
     public Func<Exception, bool>? ShouldRetry { get; set; }
 
@@ -69,7 +73,8 @@ public sealed class KafkaHandlerOptions<TKey, TValue>
     /// </summary>
     /// <remarks>
     /// Without one, a failed record is not committed and stops the consumer, which by default stops the host.
-    /// A queue worker instead releases the record for another delivery, or rejects it if it is not to be retried.
+    /// A queue worker first releases the record for further deliveries, and stops before the last one unless its group
+    /// has a dead-letter topic. It rejects the record if <see cref="ShouldRetry"/> returns false.
     /// </remarks>
     public string? DeadLetterTopic { get; set; }
 
@@ -83,6 +88,13 @@ public sealed class KafkaHandlerOptions<TKey, TValue>
 
     /// <summary>The index of a topic in <see cref="RetryTopics"/>, or -1.</summary>
     internal int RetryIndexOf(string topic) => RetryTopics.Select(retry => retry.Topic).ToList().IndexOf(topic);
+
+    internal TimeSpan OutageDelayAfter(int failures)
+    {
+        var first = RetryDelay > OutageDelayMin ? RetryDelay : OutageDelayMin;
+        var longest = MaxRetryDelay > OutageDelayMin ? MaxRetryDelay : OutageDelayMin;
+        return ExponentialDelay.After(failures, first, longest);
+    }
 
     internal void Validate(HandlerKind kind)
     {

@@ -3,8 +3,17 @@ using Ottla.Client;
 
 namespace Ottla.Extensions.Hosting;
 
-/// <summary>Healthy if a broker responds to a metadata request and no hosted consumer has failed.</summary>
-internal sealed class KafkaHealthCheck(IKafkaClient client, ConsumerFailures failures, TimeSpan timeout) : IHealthCheck
+/// <summary>
+/// Fails if no broker responds to a metadata request, or a hosted consumer has failed. A consumer that is paused or
+/// waits for a dependency only degrades it, because restarting the application would not help.
+/// </summary>
+internal sealed class KafkaHealthCheck(
+    IKafkaClient client,
+    ConsumerFailures failures,
+    ConsumerOutages outages,
+    PausedGroups pausedGroups,
+    TimeSpan timeout
+) : IHealthCheck
 {
     public async Task<HealthCheckResult> CheckHealthAsync(
         HealthCheckContext context,
@@ -19,6 +28,13 @@ internal sealed class KafkaHealthCheck(IKafkaClient client, ConsumerFailures fai
         try
         {
             var cluster = await client.Admin.DescribeClusterAsync(limit.Token).ConfigureAwait(false);
+            if (outages.Oldest is { } outage)
+                return HealthCheckResult.Degraded(
+                    $"The consumer of group {outage.GroupId} keeps retrying {outage.Records}: {outage.Error.Message}",
+                    outage.Error
+                );
+            if (pausedGroups.All is { Count: > 0 } paused)
+                return HealthCheckResult.Degraded($"The application has paused group {string.Join(", ", paused)}.");
             return HealthCheckResult.Healthy($"Cluster {cluster.ClusterId} has {cluster.Brokers.Count} broker(s).");
         }
         catch (BrokerException failed)

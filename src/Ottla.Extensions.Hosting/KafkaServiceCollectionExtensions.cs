@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Configuration;
-using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Ottla.Client;
@@ -148,11 +147,17 @@ public static class KafkaServiceCollectionExtensions
         ArgumentNullException.ThrowIfNull(builder);
         var limit = timeout ?? TimeSpan.FromSeconds(5);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(limit, TimeSpan.Zero, nameof(timeout));
-        builder.Services.TryAddKeyedSingleton<ConsumerFailures>(key);
+        builder.Services.AddConsumerStatus(key);
         return builder.Add(new HealthCheckRegistration(name, Create, failureStatus, tags));
 
         KafkaHealthCheck Create(IServiceProvider services) =>
-            new(services.GetClientService<IKafkaClient>(key), services.GetClientService<ConsumerFailures>(key), limit);
+            new(
+                services.GetClientService<IKafkaClient>(key),
+                services.GetClientService<ConsumerFailures>(key),
+                services.GetClientService<ConsumerOutages>(key),
+                services.GetClientService<PausedGroups>(key),
+                limit
+            );
     }
 
     private static KafkaBuilder AddConnection(

@@ -1,14 +1,11 @@
-using System.Diagnostics;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Ottla.Client;
-using Ottla.Runtime;
 using static Ottla.Extensions.Hosting.HostingLog;
 
 namespace Ottla.Extensions.Hosting;
 
 /// <summary>
-/// Runs a handler with its middleware and retries, and decides where a failed record goes. Thread-safe.
+/// Passes records to a handler, and decides where a failed record goes. Thread-safe.
 /// </summary>
 /// <remarks>
 /// A record that fails all its attempts is written to the next retry topic, or else to the dead-letter topic. When a
@@ -26,7 +23,7 @@ namespace Ottla.Extensions.Hosting;
 /// Waits between attempts while the consumer stays in its group, and reports which records it still owns afterwards.
 /// </param>
 internal sealed class RecordProcessor<TKey, TValue>(
-    IServiceProvider services,
+    HandlerRunner<TKey, TValue> runner,
     HostedHandler<TKey, TValue> handler,
     FailedRecordWriter? failedRecordWriter,
     RetryWaiter<TKey, TValue> retryWaiter,
@@ -37,14 +34,11 @@ internal sealed class RecordProcessor<TKey, TValue>(
 {
     private readonly KafkaHandlerOptions<TKey, TValue> _options = handler.Options;
 
-    private readonly MiddlewareStep[] _middleware =
-    [
-        .. services.GetServices<MiddlewareStep>().Where(step => step.ClientKey == handler.ClientKey),
-    ];
+    public HandlerRunner<TKey, TValue> Runner => runner;
 
     public async Task Process(KafkaRecord<TKey, TValue> record)
     {
-        if (await HandleRecord(record).ConfigureAwait(false) is { } failure)
+        if (await runner.HandleRecord(record).ConfigureAwait(false) is { } failure)
             await WriteToRetryOrDeadLetterTopic(record, failure).ConfigureAwait(false);
     }
 
@@ -84,7 +78,7 @@ internal sealed class RecordProcessor<TKey, TValue>(
         if (records.Count == 0)
             return;
 
-        var failure = await HandleWithRetries(records, _options.MaxAttempts).ConfigureAwait(false);
+        var failure = await runner.HandleWithRetries(records, _options.MaxAttempts).ConfigureAwait(false);
         if (failure is null)
             return;
         // Without a topic for failed records, finding the bad record would not help: it could not be skipped.
@@ -102,7 +96,10 @@ internal sealed class RecordProcessor<TKey, TValue>(
     /// <param name="failureOfOnlyRecord">
     /// Set if the handler got only one record. That record is then known to be the bad one, and is not tried again.
     /// </param>
-    private async Task ProcessIndividually(IReadOnlyList<KafkaRecord<TKey, TValue>> batch, Failure? failureOfOnlyRecord)
+    private async Task ProcessIndividually(
+        IReadOnlyList<KafkaRecord<TKey, TValue>> batch,
+        HandlerFailure? failureOfOnlyRecord
+    )
     {
         foreach (var record in batch)
         {
@@ -110,7 +107,7 @@ internal sealed class RecordProcessor<TKey, TValue>(
             if (isValidAndOwned)
             {
                 var recordFailure = failureOfOnlyRecord
-                    ?? await HandleWithRetries([record], maxAttempts: 1).ConfigureAwait(false);
+                    ?? await runner.HandleWithRetries([record], maxAttempts: 1).ConfigureAwait(false);
                 if (recordFailure is not null)
                     await WriteToRetryOrDeadLetterTopic(record, recordFailure).ConfigureAwait(false);
             }
@@ -120,41 +117,12 @@ internal sealed class RecordProcessor<TKey, TValue>(
         }
     }
 
-    /// <summary>
-    /// Processes a record of a share group. Without a dead-letter topic, a failed record is released or rejected.
-    /// </summary>
-    public async Task ProcessShareRecord(KafkaRecord<TKey, TValue> record, IKafkaShareConsumer<TKey, TValue> consumer)
-    {
-        if (await HandleRecord(record).ConfigureAwait(false) is not { } failure)
-            return;
-        if (failedRecordWriter is not null)
-        {
-            await WriteToRetryOrDeadLetterTopic(record, failure).ConfigureAwait(false);
-            return;
-        }
-
-        if (failure.IsRetriable)
-            consumer.Release(record);
-        else
-            consumer.Reject(record);
-        var outcome = failure.IsRetriable
-            ? "released, and is delivered again unless it has reached the delivery limit"
-            : "rejected";
-        LogJobFailed(log, failure.Error, handler.GroupId, record.DeliveryCount, record.ToString(), outcome);
-    }
-
-    private static string Describe(List<KafkaRecord<TKey, TValue>> records) =>
-        records.Count == 1 ? records[0].ToString() : $"the batch of {records.Count} records from {records[0]}";
-
-    private static KafkaRecord<object?, object?> Untyped(KafkaRecord<TKey, TValue> record) =>
-        new(record.Source, record.Key, record.Value) { Headers = record.Headers };
-
     private InvalidOperationException CannotProcessException(
         List<KafkaRecord<TKey, TValue>> records,
         Exception error
     ) =>
         new(
-            $"Group {handler.GroupId} cannot process {Describe(records)}, which was not committed. "
+            $"Group {handler.GroupId} cannot process {HandlerRunner<TKey, TValue>.Describe(records)}, which was not committed. "
                 + $"Fix the cause, or set DeadLetterTopic to skip such records. {error.Message}",
             error
         );
@@ -175,7 +143,7 @@ internal sealed class RecordProcessor<TKey, TValue>(
     private Task<List<KafkaRecord<TKey, TValue>>> KeepOwnedRecords(List<KafkaRecord<TKey, TValue>> records) =>
         retryWaiter.DelayAndKeepOwned(TimeSpan.Zero, records);
 
-    private async Task WriteToRetryOrDeadLetterTopic(KafkaRecord<TKey, TValue> record, Failure failure)
+    private async Task WriteToRetryOrDeadLetterTopic(KafkaRecord<TKey, TValue> record, HandlerFailure failure)
     {
         // The index is -1 for a record of the original topic. Without a next retry topic, the dead-letter topic is
         // used.
@@ -195,7 +163,7 @@ internal sealed class RecordProcessor<TKey, TValue>(
                     record,
                     isFromRetryTopic: retryIndex >= 0,
                     failure.Error,
-                    mayOmitContents: nextRetry is null,
+                    isDeadLetter: nextRetry is null,
                     handlerCancellation
                 );
                 var wasWritten = await retryWaiter.AwaitWrite(write).ConfigureAwait(false);
@@ -225,84 +193,11 @@ internal sealed class RecordProcessor<TKey, TValue>(
         }
     }
 
-    private void LogWritten(KafkaRecord<TKey, TValue> record, Failure failure, string topic, bool isDeadLetter)
+    private void LogWritten(KafkaRecord<TKey, TValue> record, HandlerFailure failure, string topic, bool isDeadLetter)
     {
         if (isDeadLetter)
             LogDeadLetter(log, failure.Error, handler.GroupId, record.ToString(), topic);
         else
             LogRetryTopic(log, failure.Error, handler.GroupId, record.ToString(), topic);
     }
-
-    /// <summary>
-    /// Runs the handler with retries, and returns the failure, if any. A record that could not be deserialized fails
-    /// without an attempt.
-    /// </summary>
-    private async Task<Failure?> HandleRecord(KafkaRecord<TKey, TValue> record)
-    {
-        var failure = record.Error is { } invalid
-            ? new Failure(invalid, IsRetriable: false)
-            : await HandleWithRetries([record], _options.MaxAttempts).ConfigureAwait(false);
-        if (failure?.Error is { } error)
-            Activity
-                .Current?.SetTag("error.type", error.GetType().FullName)
-                .SetStatus(ActivityStatusCode.Error, error.Message);
-        return failure;
-    }
-
-    /// <summary>
-    /// Calls the handler until it succeeds or may not be retried. Returns the last failure, or null after a success or
-    /// if the consumer no longer owns the records.
-    /// </summary>
-    private async Task<Failure?> HandleWithRetries(List<KafkaRecord<TKey, TValue>> records, int maxAttempts)
-    {
-        for (var attempt = 1; ; attempt++)
-        {
-            try
-            {
-                var scope = services.CreateAsyncScope();
-                await using (scope.ConfigureAwait(false))
-                    await InvokeMiddlewareAndHandler(records, attempt, scope.ServiceProvider).ConfigureAwait(false);
-                return null;
-            }
-            catch (Exception failed)
-            {
-                // The shutdown may have caused the failure, so the record is left for the next start.
-                stopping.ThrowIfCancellationRequested();
-                var isRetriable = _options.ShouldRetry?.Invoke(failed) ?? true;
-                if (attempt >= maxAttempts || !isRetriable)
-                    return new Failure(failed, isRetriable);
-                var delay = ExponentialDelay.After(attempt, _options.RetryDelay, _options.MaxRetryDelay);
-                LogRetry(log, failed, handler.GroupId, Describe(records), attempt, maxAttempts, delay);
-                records = await retryWaiter.DelayAndKeepOwned(delay, records).ConfigureAwait(false);
-                if (records.Count == 0)
-                    return null;
-            }
-        }
-    }
-
-    private Task InvokeMiddlewareAndHandler(
-        List<KafkaRecord<TKey, TValue>> records,
-        int attempt,
-        IServiceProvider scope
-    )
-    {
-        if (_middleware.Length == 0)
-            return handler.Handle(records, scope, handlerCancellation);
-        var context = new KafkaHandlerContext
-        {
-            GroupId = handler.GroupId,
-            Records = records.ConvertAll(Untyped),
-            Attempt = attempt,
-            Services = scope,
-            CancellationToken = handlerCancellation,
-        };
-        return InvokeFrom(0);
-
-        Task InvokeFrom(int index) =>
-            index < _middleware.Length
-                ? _middleware[index].Invoke(context, () => InvokeFrom(index + 1))
-                : handler.Handle(records, scope, handlerCancellation);
-    }
-
-    private sealed record Failure(Exception Error, bool IsRetriable);
 }

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Ottla.Client;
 
 namespace Ottla.Extensions.Hosting;
@@ -27,7 +28,7 @@ internal sealed class RetryTopicReader<TKey, TValue>(
             if (record.Headers[DeadLetterHeaders.Group] is { } group && group != handler.GroupId)
                 continue;
             var partition = record.TopicPartition;
-            var age = time.GetUtcNow() - record.Timestamp;
+            var age = time.GetUtcNow() - WrittenAt(record);
             var wait = delays[record.Topic] - (age > TimeSpan.Zero ? age : TimeSpan.Zero);
             var hasWaitedAlready = _delayedOffsets.GetValueOrDefault(partition, -1) == record.Offset;
             var isDue = wait <= TimeSpan.Zero || hasWaitedAlready;
@@ -37,18 +38,28 @@ internal sealed class RetryTopicReader<TKey, TValue>(
                 continue;
             }
 
+            var due = Task.Delay(wait, time, stopping);
             _delayedOffsets[partition] = record.Offset;
             consumer.Pause(partition);
             consumer.Seek(partition, record.Offset);
-            _ = ResumeAfter(wait, partition, stopping);
+            _ = ResumeAfter(due, partition);
         }
     }
 
-    private async Task ResumeAfter(TimeSpan wait, KafkaPartition partition, CancellationToken stopping)
+    private static DateTimeOffset WrittenAt(KafkaRecord<TKey, TValue> record) =>
+        long.TryParse(
+            record.Headers[DeadLetterHeaders.RetryTimestamp],
+            CultureInfo.InvariantCulture,
+            out var timestampMs
+        )
+            ? RecordTime.From(timestampMs)
+            : record.Timestamp;
+
+    private async Task ResumeAfter(Task due, KafkaPartition partition)
     {
         try
         {
-            await Task.Delay(wait, time, stopping).ConfigureAwait(false);
+            await due.ConfigureAwait(false);
             consumer.Resume(partition);
         }
         catch (Exception ended) when (ended is OperationCanceledException or ObjectDisposedException)

@@ -11,17 +11,30 @@ namespace Ottla.Extensions.Hosting;
 /// The consumer's tracker of the records that are being handled. It is null for a share consumer, which renews its
 /// record locks by itself, and for an application's own consumer type. Waits are then plain delays.
 /// </param>
-internal sealed class RetryWaiter<TKey, TValue>(CurrentRecords? current, TimeProvider time, CancellationToken stopping)
+/// <param name="time">The application's clock, which times the delays. A test may have stopped it.</param>
+internal sealed class RetryWaiter<TKey, TValue>(
+    CurrentRecords? current,
+    TimeProvider time,
+    TimeProvider clientTime,
+    CancellationToken stopping
+)
 {
     /// <summary>Returns the records that the consumer still owns after a delay. The others are not committed.</summary>
     /// <exception cref="OperationCanceledException">The host is stopping.</exception>
-    public async Task<List<KafkaRecord<TKey, TValue>>> DelayAndKeepOwned(
+    public Task<List<KafkaRecord<TKey, TValue>>> DelayAndKeepOwned(
         TimeSpan delay,
+        List<KafkaRecord<TKey, TValue>> records
+    ) => WaitAndKeepOwned(token => Task.Delay(delay, time, token), records);
+
+    /// <summary>Returns the records that the consumer still owns after a wait. The others are not committed.</summary>
+    /// <exception cref="OperationCanceledException">The host is stopping.</exception>
+    public async Task<List<KafkaRecord<TKey, TValue>>> WaitAndKeepOwned(
+        Func<CancellationToken, Task> wait,
         List<KafkaRecord<TKey, TValue>> records
     )
     {
         using var waiting = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-        var timer = Task.Delay(delay, time, waiting.Token);
+        var timer = wait(waiting.Token);
         if (current is null)
             await timer.ConfigureAwait(false);
         else
@@ -54,6 +67,7 @@ internal sealed class RetryWaiter<TKey, TValue>(CurrentRecords? current, TimePro
         // would write the same record again. Only if the write is slow does the consumer poll, to stay in its group.
         var grace = ((Task)write).WaitAsync(
             TimeSpan.FromMilliseconds(ConsumerLifetime.PollTimeoutMs),
+            clientTime,
             CancellationToken.None
         );
         await grace.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

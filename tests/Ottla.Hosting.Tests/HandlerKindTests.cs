@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Time.Testing;
 using Ottla.Client;
 using Ottla.Extensions.Hosting;
 using Ottla.Testing;
@@ -122,20 +123,37 @@ public sealed class HandlerKindTests : OwnHostTests
     }
 
     [Theory]
-    [InlineData(true, 5)]
-    [InlineData(false, 1)]
-    public async Task A_queue_worker_releases_or_rejects_a_failed_job(bool isRetriable, int deliveries)
+    [InlineData(2000)]
+    [InlineData(2100)]
+    public async Task The_delay_of_a_retry_topic_follows_the_registered_clock(int year)
     {
-        await using var client = Kafka.CreateClient();
-        await client.Admin.SetGroupConfigAsync("g", "share.auto.offset.reset", "earliest");
-        Builder.AddQueueWorker<string, string>(
+        var time = new FakeTimeProvider(new DateTimeOffset(year, 1, 1, 0, 0, 0, TimeSpan.Zero));
+        var due = time.GetUtcNow().AddHours(1);
+        App.Services.AddSingleton<TimeProvider>(time);
+        await Kafka.CreateTopicAsync("retry");
+        Builder.AddConsumer<string, string>(
             "g",
             "t",
-            (record, _, _) => Handle(record),
-            options => (options.MaxConcurrency, options.MaxAttempts, options.ShouldRetry) = (2, 1, _ => isRetriable)
+            (record, _, _) =>
+                record.Topic == "retry" ? RecordCall($"is due: {time.GetUtcNow() >= due}") : Handle(record),
+            options =>
+            {
+                options.MaxAttempts = 1;
+                options.RetryTopics.Add(new("retry", TimeSpan.FromHours(1)));
+            }
         );
-        await RunUntil(() => Kafka.WaitForGroupAsync("g", "t"));
-        Assert.Equal(["a", "b", .. Enumerable.Repeat("bad", deliveries)], Calls.Order());
+        await using var client = Kafka.CreateClient();
+        await RunUntil(async () =>
+        {
+            await Kafka.WaitForGroupAsync("g", "t");
+            await TestWait.Until(() => client.Admin.GetCommittedOffsetsAsync("g"), all => all.Count == 2);
+            await TestWait.Until(() =>
+            {
+                time.Advance(TimeSpan.FromMinutes(5));
+                return Calls.Count == 4;
+            });
+        });
+        Assert.Equal(["a", "bad", "b", "is due: True"], Calls);
     }
 
     [Fact]

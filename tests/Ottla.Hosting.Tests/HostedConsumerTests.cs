@@ -11,6 +11,7 @@ using Ottla.Testing;
 
 namespace Ottla.Hosting.Tests;
 
+[Collection(nameof(Environment.ExitCode))]
 public sealed class HostedConsumerTests : IAsyncLifetime
 {
     private readonly HostApplicationBuilder _builder = Host.CreateEmptyApplicationBuilder(null);

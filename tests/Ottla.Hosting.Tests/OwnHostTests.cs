@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Ottla.Extensions.Hosting;
@@ -39,6 +40,9 @@ public abstract class OwnHostTests : IAsyncLifetime
         await Kafka.DisposeAsync();
         GC.SuppressFinalize(this);
     }
+
+    protected static async Task<HealthReportEntry> Health(IHost host) =>
+        (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries.Values.Single();
 
     protected Task RecordCall(string call)
     {
