@@ -146,6 +146,8 @@ public sealed class PlantTests
     [InlineData("RefusedSendIgnored")]
     [InlineData("FlushWaitsForIdle")]
     [InlineData("FailureReportedOnce")]
+    [InlineData("LastDeliveryReleased")]
+    [InlineData("OutageFailsRecords")]
     [InlineData("FixedProduceOrder")]
     [InlineData("FixedFetchOrder")]
     [InlineData("IdleFetchWaits")]

@@ -309,6 +309,12 @@ internal enum Plant
     /// <summary>Only one of several concurrent flushes reports a lost record.</summary>
     FailureReportedOnce,
 
+    /// <summary>A queue worker releases a failed job also in its last delivery.</summary>
+    LastDeliveryReleased,
+
+    /// <summary>A hosted consumer counts the attempts in an outage.</summary>
+    OutageFailsRecords,
+
     /// <summary>Produce requests are filled in a fixed order of partitions.</summary>
     FixedProduceOrder,
 

@@ -15,6 +15,8 @@ internal static class ClientFaults
 {
     public static bool Skip() => false;
 
+    public static void No(ref bool __result) => __result = false;
+
     public static void WhenEmpty(RecordAccumulator __instance, ref Task __result) =>
         __result = Task.WhenAll(__result, __instance.WhenEmpty());
 

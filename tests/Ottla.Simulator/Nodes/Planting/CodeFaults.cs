@@ -23,6 +23,7 @@ using Ottla.Configuration.Changes;
 using Ottla.Coordination.Offsets;
 using Ottla.Coordination.Shards;
 using Ottla.Coordination.Transactions;
+using Ottla.Extensions.Hosting;
 using Ottla.Log;
 using Ottla.Log.Appending;
 using Ottla.Log.Compaction;
@@ -526,6 +527,17 @@ internal static class CodeFaults
             "TakeFailuresOf",
             typeof(ClientFaults),
             nameof(ClientFaults.TakeAll)
+        ),
+        [Plant.LastDeliveryReleased] = Patch.After(
+            typeof(FailedJobRules),
+            "IsLastDelivery",
+            typeof(ClientFaults),
+            nameof(ClientFaults.No)
+        ),
+        [Plant.OutageFailsRecords] = Patch.After<DependencyUnavailableException>(
+            "IsCauseOf",
+            typeof(ClientFaults),
+            nameof(ClientFaults.No)
         ),
         [Plant.FixedProduceOrder] = Patch.Before<RecordAccumulator>(
             "Drain",

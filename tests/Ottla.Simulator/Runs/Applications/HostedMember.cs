@@ -1,8 +1,5 @@
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
 using Ottla.Client;
+using Ottla.Extensions.Hosting;
 using Ottla.Simulator.World;
 
 namespace Ottla.Simulator.Runs.Applications;
@@ -21,22 +18,17 @@ internal sealed class HostedMember(
     {
         while (await Task.WhenAny(end, simulation.Delay(simulation.Random.Next(PhaseMsMax))) != end)
         {
-            await using var provider = BuildServices(group);
-            var service = (BackgroundService)provider.GetRequiredService<IHostedService>();
-            await service.StartAsync(CancellationToken.None);
-            await Task.WhenAny(end, service.ExecuteTask!, simulation.Delay(simulation.Random.Next(PhaseMsMax)));
-            await service.StopAsync(CancellationToken.None);
-            if (service.ExecuteTask!.Exception is { } failure)
+            await using var service = new HostedService(machine, kafka => AddConsumer(kafka, group), configure);
+            var failure = await service.RunUntil(() =>
+                Task.WhenAny(end, simulation.Delay(simulation.Random.Next(PhaseMsMax)))
+            );
+            if (failure is not null)
                 simulation.ReportViolation($"a hosted consumer has failed: {failure}");
         }
     }
 
-    private ServiceProvider BuildServices(string group)
+    private void AddConsumer(KafkaBuilder kafka, string group)
     {
-        var services = new ServiceCollection();
-        services.AddSingleton(machine.Platform);
-        services.AddSingleton<ILoggerFactory>(NullLoggerFactory.Instance);
-        var kafka = services.AddKafka(machine.BootstrapServers, configure);
         if (simulation.Random.Next(3) == 0)
         {
             kafka.AddBatchConsumer<string, string>(
@@ -64,8 +56,6 @@ internal sealed class HostedMember(
                 }
             );
         }
-
-        return services.BuildServiceProvider();
     }
 
     private async Task HandleBatch(IReadOnlyList<KafkaRecord<string, string>> batch)

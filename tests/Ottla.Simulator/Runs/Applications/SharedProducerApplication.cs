@@ -51,10 +51,9 @@ internal sealed class SharedProducerApplication(Simulation simulation, ClientMac
             machine.Faults.Run(_faultyApis, end),
             LoadInBulk(producer, end),
             Repeat(() => SendQuietly(producer), pauseMsMax: 1_000, end),
-            Repeat(() => SendRefused(producer), pauseMsMax: 8_000, end),
-            .. Enumerable.Range(0, Flushers).Select(_ => Repeat(() => Flush(producer), pauseMsMax: 3_000, end)),
+            Repeat(() => SendRefused(producer), pauseMsMax: 5_000, end),
+            .. Enumerable.Range(0, Flushers).Select(_ => FlushRepeatedly(producer, end)),
         ]);
-        await Flush(producer);
         await Task.WhenAll(_quietSends);
         var written = await machine.ReadAll(Quiet);
         if (!written.SequenceEqual(_quietValues))
@@ -92,13 +91,24 @@ internal sealed class SharedProducerApplication(Simulation simulation, ClientMac
     {
         _refusedCount++;
         await producer.EnqueueAsync(Strict, null, "refused");
+
+        // Another caller may report the failure meanwhile.
+        await simulation.Delay(simulation.Random.Next(ClientMachine.ProgressMsMax));
+        await Flush(producer, hasLostOwnRecord: true);
     }
 
-    private async Task Flush(IKafkaProducer<string, string> producer)
+    private async Task FlushRepeatedly(IKafkaProducer<string, string> producer, Task end)
+    {
+        // This record lets the producer recognize the caller, so that it is not told of failures a second time.
+        await producer.EnqueueAsync(Bulk, "key", "flusher");
+        await Repeat(() => Flush(producer, hasLostOwnRecord: false), pauseMsMax: 3_000, end);
+    }
+
+    private async Task Flush(IKafkaProducer<string, string> producer, bool hasLostOwnRecord)
     {
         var earlierSend = _quietSends.LastOrDefault(Task.CompletedTask);
         var refusedBefore = _refusedCount;
-        var mustThrow = refusedBefore > _reportedCount;
+        var mustThrow = hasLostOwnRecord || refusedBefore > _reportedCount;
         var flush = producer.FlushAsync();
         await ExpectProgress(flush, FlushMsMax, "a flush");
         _reportedCount = Math.Max(_reportedCount, refusedBefore);
