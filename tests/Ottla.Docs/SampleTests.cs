@@ -14,6 +14,7 @@ public sealed class SampleTests
             "docs/testing.md",
             "docs/client.md",
             "docs/hosting.md",
+            "docs/recipes.md",
             .. ((string[])["Client", "Testing", "Testing.WebConsole", "Extensions.Hosting", "Aspire.Hosting"]).Select(
                 name => $"packaging/nuget/Ottla.{name}/README.md"
             ),
