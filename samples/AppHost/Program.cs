@@ -1,4 +1,4 @@
 var builder = DistributedApplication.CreateBuilder(args);
 var kafka = builder.AddOttla("kafka");
-builder.AddProject("billing", "../Billing/Billing.csproj").WithReference(kafka).WaitFor(kafka);
+builder.AddDotnetProject("billing", "../Billing/Billing.csproj").WithReference(kafka).WaitFor(kafka);
 builder.Build().Run();
