@@ -118,9 +118,20 @@ internal sealed class OrderApplication(Simulation simulation, ClientMachine writ
             {
                 options.DeadLetterTopic = DeadLetterTopic;
                 options.MaxConcurrency = simulation.Random.Next(2) == 0 ? 1 : 4;
-                options.ConfigureConsumer = consumer => consumer.MaxPollInterval = TimeSpan.FromSeconds(30);
+                options.ConfigureConsumer = ExpectToKeepPartitions;
             }
         );
+
+    /// <summary>An outage can be longer than this poll interval.</summary>
+    private void ExpectToKeepPartitions(KafkaConsumerOptions<string, object?> consumer)
+    {
+        consumer.MaxPollInterval = TimeSpan.FromSeconds(20);
+        consumer.OnPartitionsLost = (_, _) =>
+        {
+            simulation.ReportViolation("an event consumer has lost its partitions");
+            return default;
+        };
+    }
 
     private async Task Handle(string type, int id)
     {
