@@ -394,6 +394,17 @@ public sealed class Consumer : IAsyncDisposable
     internal Task StartBackgroundCommit(IReadOnlyDictionary<TopicPartition, Offset> offsets) =>
         StartCommit(offsets, withRetries: false, _closed.Token);
 
+    /// <summary>
+    /// Returns the records of the last poll, and counts them all as read. The consumer then no longer keeps them alive,
+    /// so the garbage collector need not copy those that the application has finished.
+    /// </summary>
+    internal List<ConsumedRecord> TakeLastPoll()
+    {
+        var records = _lastPoll.Untracked;
+        _lastPoll = new([]);
+        return records;
+    }
+
     /// <inheritdoc cref="CommitQueue.Renew"/>
     internal void RenewOffsets() => _commits?.Renew(_closed.Token);
 

@@ -39,6 +39,8 @@ internal sealed class PolledRecords(List<ConsumedRecord> records) : IReadOnlyLis
 
     public int Count => records.Count;
 
+    public List<ConsumedRecord> Untracked => records;
+
     /// <summary>
     /// How many records an explicit commit covers: those that the application has received, or all if it has not
     /// iterated over the list.

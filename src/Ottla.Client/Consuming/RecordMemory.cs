@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Ottla.Protocol.Batches;
 
 namespace Ottla.Client.Consuming;
@@ -25,6 +26,7 @@ internal sealed class RecordMemory
     /// </summary>
     public bool UsesOwnArrays { get; init; }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ReadOnlyMemory<byte>? Copy(NullableBytes field)
     {
         if (field.IsNull)
@@ -32,15 +34,20 @@ internal sealed class RecordMemory
         // Return an empty array, because a ProducerRecord would send ReadOnlyMemory.Empty as null.
         if (field.Length == 0)
             return Array.Empty<byte>();
-        var copy = Allocate(field.Length);
+        if (UsesOwnArrays || field.Length > SharedBytesMax)
+        {
+            var own = GC.AllocateUninitializedArray<byte>(field.Length);
+            field.Span.CopyTo(own);
+            return own;
+        }
+
+        var copy = AllocateShared(field.Length);
         field.Span.CopyTo(copy.Span);
         return copy;
     }
 
-    private Memory<byte> Allocate(int bytes)
+    private Memory<byte> AllocateShared(int bytes)
     {
-        if (bytes > SharedBytesMax || UsesOwnArrays)
-            return GC.AllocateUninitializedArray<byte>(bytes);
         if (bytes > _chunk.Length - _used)
             (_chunk, _used) = (GC.AllocateUninitializedArray<byte>(ChunkBytes), 0);
         _used += bytes;

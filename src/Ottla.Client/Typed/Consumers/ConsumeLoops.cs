@@ -40,9 +40,13 @@ internal sealed class ConsumeLoops<TKey, TValue>(
         using var stop = poller.BeginLoop(cancellationToken);
         try
         {
+            ConsumedRecord? next = null;
             while (true)
             {
-                var record = BeginNextRecordWithoutPoll(stop) ?? await WaitForRecord(stop.Token).ConfigureAwait(false);
+                var record = next
+                    ?? BeginNextRecordWithoutPoll(stop)
+                    ?? await WaitForRecord(stop.Token).ConfigureAwait(false);
+                next = null;
                 if (record is null)
                     break;
 
@@ -61,7 +65,10 @@ internal sealed class ConsumeLoops<TKey, TValue>(
                     continue;
                 }
                 yield return decoded;
-                state.MarkFinished(record);
+                if (MustPollOrEnd(stop))
+                    state.MarkFinished(record);
+                else
+                    next = state.FinishAndBeginNextRecord(record);
             }
 
             cancellationToken.ThrowIfCancellationRequested();
@@ -301,7 +308,9 @@ internal sealed class ConsumeLoops<TKey, TValue>(
     /// Makes the next queued record current. Returns null if there is none, a poll is due first, or the loop must end.
     /// </summary>
     private ConsumedRecord? BeginNextRecordWithoutPoll(CancellationTokenSource stop) =>
-        stop.IsCancellationRequested || poller.IsPollDue ? null : state.BeginNextRecord();
+        MustPollOrEnd(stop) ? null : state.BeginNextRecord();
+
+    private bool MustPollOrEnd(CancellationTokenSource stop) => stop.IsCancellationRequested || poller.IsPollDue;
 
     /// <summary>Polls once, which may add no record to the queue. Returns false if the loop must end.</summary>
     private Task<bool> TryPollForRecord(CancellationToken stop) =>

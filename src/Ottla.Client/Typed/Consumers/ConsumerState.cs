@@ -98,10 +98,17 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
     public ConsumedRecord? BeginNextRecord()
     {
         lock (_lock)
+            return BeginOldestRecord();
+    }
+
+    /// <summary>Does <see cref="MarkFinished"/> and <see cref="BeginNextRecord"/>, but takes the lock once.</summary>
+    public ConsumedRecord? FinishAndBeginNextRecord(ConsumedRecord finished)
+    {
+        lock (_lock)
         {
-            var mayBegin = _deferredChanges.Count == 0 && _unfinishedRecords.Count > 0;
-            _currentRecord = mayBegin ? _unfinishedRecords.Peek() : null;
-            return _currentRecord;
+            if (IsOldestUnfinished(finished))
+                _unfinishedRecords.Dequeue();
+            return BeginOldestRecord();
         }
     }
 
@@ -231,7 +238,7 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
             ApplyPauses();
         });
 
-    public void EnqueueRecords(IReadOnlyList<ConsumedRecord> records)
+    public void EnqueueRecords(List<ConsumedRecord> records)
     {
         lock (_lock)
         {
@@ -387,6 +394,13 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
     }
 
     private static TopicPartition PartitionOf(ConsumedRecord record) => new(record.Topic, record.Partition);
+
+    private ConsumedRecord? BeginOldestRecord()
+    {
+        var mayBegin = _deferredChanges.Count == 0 && _unfinishedRecords.Count > 0;
+        _currentRecord = mayBegin ? _unfinishedRecords.Peek() : null;
+        return _currentRecord;
+    }
 
     private bool IsOldestUnfinished(ConsumedRecord record) =>
         _unfinishedRecords.TryPeek(out var oldest) && ReferenceEquals(oldest, record);

@@ -411,9 +411,13 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
             _state.Consumer.Backpressure = _state.ParallelHandlers;
             _committer.CommitIfDue();
             if (_state.UnfinishedCount >= minBufferedRecords)
+            {
                 await _state.Consumer.KeepAlive(stop).ConfigureAwait(false);
-            else
-                _state.EnqueueRecords(await _state.Consumer.Poll(timeoutMs, stop).ConfigureAwait(false));
+                return;
+            }
+
+            await _state.Consumer.Poll(timeoutMs, stop).ConfigureAwait(false);
+            _state.EnqueueRecords(_state.Consumer.TakeLastPoll());
         }
         finally
         {

@@ -44,34 +44,40 @@ internal sealed class RecordDecoder<TKey, TValue>
             await _valueDeserializer
                 .PrepareAsync(value, new(record.Topic, IsKey: false, headers), cancellationToken)
                 .ConfigureAwait(false);
-        return Decode(record, headers);
+        return DecodeAndKeepErrors(record, headers);
     }
 
-    /// <param name="headers">
-    /// Null if both deserializers are built in, because those read no headers. The record then creates its headers on
-    /// first use.
-    /// </param>
-    public KafkaRecord<TKey, TValue> Decode(ConsumedRecord record, KafkaHeaders? headers = null)
+    /// <summary>Decodes with built-in deserializers, which use no context and have no side effects.</summary>
+    public KafkaRecord<TKey, TValue> Decode(ConsumedRecord record)
     {
-        var key = Read(
-            _keyDeserializer,
-            record,
-            record.Key,
-            new(record.Topic, IsKey: true, headers!),
-            out var keyError
-        );
+        try
+        {
+            var key = record.Key is { } keyBytes ? _keyDeserializer.Deserialize(keyBytes, default) : default;
+            var value = record.Value is { } valueBytes ? _valueDeserializer.Deserialize(valueBytes, default) : default;
+            return new KafkaRecord<TKey, TValue>(record, key!, value!);
+        }
+        catch (Exception invalid) when (invalid is not OutOfMemoryException)
+        {
+            // Only an invalid record pays for keeping the errors of its key and value apart.
+            return DecodeAndKeepErrors(record, new KafkaHeaders(record.Headers));
+        }
+    }
+
+    private KafkaRecord<TKey, TValue> DecodeAndKeepErrors(ConsumedRecord record, KafkaHeaders headers)
+    {
+        var key = Read(_keyDeserializer, record, record.Key, new(record.Topic, IsKey: true, headers), out var keyError);
         var value = Read(
             _valueDeserializer,
             record,
             record.Value,
-            new(record.Topic, IsKey: false, headers!),
+            new(record.Topic, IsKey: false, headers),
             out var valueError
         );
         return new KafkaRecord<TKey, TValue>(record, key, value)
         {
             KeyError = keyError,
             ValueError = valueError,
-            Headers = headers!,
+            Headers = headers,
         };
     }
 
