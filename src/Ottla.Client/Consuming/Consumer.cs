@@ -395,6 +395,20 @@ public sealed class Consumer : IAsyncDisposable
         StartCommit(offsets, withRetries: false, _closed.Token);
 
     /// <summary>
+    /// Returns the records of the last poll, and counts them all as read. The consumer then no longer keeps them alive,
+    /// so the garbage collector need not copy those that the application has finished.
+    /// </summary>
+    internal List<ConsumedRecord> TakeLastPoll()
+    {
+        var records = _lastPoll.Untracked;
+        _lastPoll = new([]);
+        return records;
+    }
+
+    /// <inheritdoc cref="CommitQueue.Renew"/>
+    internal void RenewOffsets() => _commits?.Renew(_closed.Token);
+
+    /// <summary>
     /// Waits for one attempt to get the metadata, the committed offsets and the start offsets, unless a partition can
     /// be fetched. A poll without a timeout thus resolves a seek, and a loop of such polls does not spin at the start.
     /// </summary>
