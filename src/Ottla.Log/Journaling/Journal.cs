@@ -34,6 +34,9 @@ internal sealed class Journal : IJournal
     private volatile State _state = State.Recovering;
     private volatile bool _hasFiles;
     private long _lastRoundMs;
+
+    /// <summary>When the files were last deleted, or the first one was created.</summary>
+    private long _renewedMs;
     private int _openLogCount;
 
     public Journal(LogContext context, string directory, JournalMarker marker, JournalLimits limits, long salt)
@@ -137,8 +140,9 @@ internal sealed class Journal : IJournal
                 return null;
 
             var isIdle = _context.ElapsedMs - _lastRoundMs >= _limits.IdleMs;
+            var isOld = _context.ElapsedMs - _renewedMs >= _limits.LifetimeMs;
             var givesBackSpace = isDiskFull || usableBytes < _files.Bytes;
-            var deletesFiles = _files.Count > 0 && (isIdle || givesBackSpace || _files.IsIncomplete);
+            var deletesFiles = _files.Count > 0 && (isIdle || isOld || givesBackSpace || _files.IsIncomplete);
             if (deletesFiles || _state == State.Full)
                 _files.CloseNewest();
             PruneLogs();
@@ -158,7 +162,11 @@ internal sealed class Journal : IJournal
     {
         if (upkeep.DeletesFiles)
         {
-            ChangeFiles(() => _files.Delete(upkeep.FileCount));
+            ChangeFiles(() =>
+            {
+                _files.Delete(upkeep.FileCount);
+                _renewedMs = _context.ElapsedMs;
+            });
             return;
         }
 
@@ -214,6 +222,8 @@ internal sealed class Journal : IJournal
     private void WriteCollected()
     {
         _lastRoundMs = _context.ElapsedMs;
+        if (_files.Count == 0)
+            _renewedMs = _lastRoundMs;
         EntryLocation? written = null;
         try
         {

@@ -30,6 +30,12 @@ public sealed record JournalLimits
     /// <summary>After this long without a round, the logs are flushed and the journal's files are deleted.</summary>
     public long IdleMs { get; init; } = 60_000;
 
+    /// <summary>
+    /// The files are deleted this often even if the journal is never idle, so that they do not keep records which were
+    /// erased. One that is reused just then lasts for another period, so no bytes stay for longer than two.
+    /// </summary>
+    public long LifetimeMs { get; init; } = 30 * TimeSpan.MillisecondsPerMinute;
+
     /// <summary>It bounds the journal's only buffer. A larger write would not use a disk any better.</summary>
     public int RoundBytesMax => Math.Min(4 << 20, FileBytes - JournalFileHeader.BlockBytes);
 

@@ -1,3 +1,5 @@
+using System.Text;
+using Ottla.Log.Journaling;
 using Ottla.Log.Tests.Directories;
 using Ottla.Runtime.Files;
 
@@ -101,6 +103,28 @@ public sealed class RoundTests
         Assert.Empty(_node.JournalPaths);
         _node.LosePowerAndStart();
         Assert.Equal(["first", "second"], _node[0].Log.Values());
+    }
+
+    [Fact]
+    public void A_journal_that_is_never_idle_or_full_does_not_keep_an_old_record()
+    {
+        var node = new JournalFixture(limits: new JournalLimits());
+        node.Create(0);
+        node.Commit(0, "to be erased");
+
+        for (var elapsedMs = 0L; elapsedMs <= new JournalLimits().LifetimeMs; elapsedMs += 30_000)
+        {
+            node.Commit(0, "trickle");
+            node.Tick(afterMs: 30_000);
+        }
+
+        node.Commit(0, "last");
+        Assert.DoesNotContain(
+            "to be erased",
+            Encoding.Latin1.GetString(node.Disk.ReadAll(Assert.Single(node.JournalPaths), int.MaxValue))
+        );
+        node.LosePowerAndStart();
+        Assert.Equal(64, node[0].Log.Values().Length);
     }
 
     [Fact]

@@ -42,9 +42,6 @@ internal sealed class EraseAction(
             context.Out.WriteLine(
                 "Apache Kafka starts it only when the partition gets another record after max.compaction.lag.ms."
             );
-            context.Out.WriteLine(
-                "An Ottla broker's journal can keep recent records until it is overwritten or the broker stops gracefully."
-            );
             context.Out.WriteLine("Backups, exports and other copies keep the records.");
         }
 
