@@ -20,7 +20,9 @@ internal sealed class RequestBuffers : IDisposable
     /// </summary>
     public const int TypicalProduceBytes = 2 << 20;
 
-    /// <summary>The size of a processor's pool: the largest pooled buffer, and the one that it has grown from.</summary>
+    /// <summary>
+    /// The size of a processor's pool: the largest pooled buffer, and the one that it has grown from.
+    /// </summary>
     private const long PoolBytesMax = LargeBufferPool.KeptBufferBytesMax + TypicalProduceBytes;
 
     /// <summary>
@@ -66,7 +68,7 @@ internal sealed class RequestBuffers : IDisposable
 
         var size = SizeFor(bytes);
         var home = _pools.Mine;
-        var buffer = home.TryRent(size) ?? TryRentFromAnyPool(size) ?? GC.AllocateUninitializedArray<byte>(size);
+        var buffer = home.TryRent(size) ?? TryRentFromAnyPool(size) ?? ProcessMemory.AllocateLarge(size);
         return new RequestBuffer(buffer, home);
     }
 

@@ -49,7 +49,7 @@ public sealed class MemorySoakTests(ITestOutputHelper output)
             loads.Disconnect();
         }
 
-        Assert.False(cluster.Output.Contains("heap has no room", StringComparison.Ordinal), cluster.Output);
+        Assert.DoesNotContain(cluster.Output.Split('\n'), line => line.Contains("heap has no room"));
         Assert.False(cluster.Output.Contains("Internal error", StringComparison.Ordinal), cluster.Output);
     }
 
