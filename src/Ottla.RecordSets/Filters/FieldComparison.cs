@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using System.Text.Json;
 using Ottla.Client.Consuming;
 
 namespace Ottla.RecordSets.Filters;
@@ -15,7 +14,7 @@ namespace Ottla.RecordSets.Filters;
 /// </param>
 internal sealed class FieldComparison(string field, string[] path, string op, string operand, bool isQuoted)
 {
-    private readonly byte[] _operandBytes = Encoding.UTF8.GetBytes(operand);
+    private readonly TextSearch _operandSearch = new(operand);
     private readonly string _headerName = string.Join('.', path);
 
     /// <summary>
@@ -35,9 +34,6 @@ internal sealed class FieldComparison(string field, string[] path, string op, st
     /// <summary>Whether the operator is `~` or `!~`.</summary>
     private bool IsSubstringTest => op[^1] == '~';
 
-    public static bool Contains(ReadOnlyMemory<byte>? bytes, byte[] pattern) =>
-        bytes is { } data && data.Span.IndexOf(pattern) >= 0;
-
     public bool Matches(ConsumedRecord record)
     {
         var isNegated = op[0] == '!';
@@ -56,10 +52,13 @@ internal sealed class FieldComparison(string field, string[] path, string op, st
     private bool MatchesKeyOrValue(ReadOnlyMemory<byte>? bytes)
     {
         if (path.Length == 0 && IsSubstringTest)
-            return Contains(bytes, _operandBytes);
-        if (bytes is { } json && _memberSearch?.MayPass(json.Span, _matchesText ??= MatchesText) == false)
-            return false;
-        return MatchesText(FindJsonValue(bytes));
+            return _operandSearch.IsIn(bytes);
+        if (bytes is not { Span: var json } || path.Length == 0)
+            return MatchesText(DecodeUtf8(bytes));
+
+        _matchesText ??= MatchesText;
+        return _memberSearch?.MayPass(json, _matchesText) != false
+            && new JsonValues(json, path, _matchesText).AnyPasses();
     }
 
     /// <summary>
@@ -165,67 +164,4 @@ internal sealed class FieldComparison(string field, string[] path, string op, st
 
     private static string? DecodeUtf8(ReadOnlyMemory<byte>? bytes) =>
         bytes is { } data ? Encoding.UTF8.GetString(data.Span) : null;
-
-    /// <summary>
-    /// Returns the JSON value at the path, read no further than needed, or null if it is missing or the bytes are not
-    /// JSON. With an empty path, returns all bytes as text.
-    /// </summary>
-    private string? FindJsonValue(ReadOnlyMemory<byte>? bytes)
-    {
-        if (bytes is not { } data || path.Length == 0)
-            return DecodeUtf8(bytes);
-        try
-        {
-            var reader = new Utf8JsonReader(data.Span, new() { MaxDepth = Schemas.Text.SchemaLimits.ValueDepthMax });
-            if (!reader.Read())
-                return null;
-            foreach (var name in path)
-            {
-                if (!MoveToChild(ref reader, name))
-                    return null;
-            }
-
-            if (reader.TokenType == JsonTokenType.String)
-                return reader.GetString();
-            var from = (int)reader.TokenStartIndex;
-            reader.Skip();
-            return Encoding.UTF8.GetString(data.Span[from..(int)reader.BytesConsumed]);
-        }
-        catch (Exception unreadable) when (unreadable is JsonException or InvalidOperationException)
-        {
-            // Invalid JSON, or a string with an unpaired surrogate: `"\ud800"`
-            return null;
-        }
-    }
-
-    /// <summary>Moves to a property of the current object or an item of the current array.</summary>
-    private static bool MoveToChild(ref Utf8JsonReader reader, string name)
-    {
-        if (reader.TokenType == JsonTokenType.StartArray)
-        {
-            if (!int.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out var itemsToSkip))
-                return false;
-            while (reader.Read() && reader.TokenType != JsonTokenType.EndArray)
-            {
-                if (itemsToSkip-- == 0)
-                    return true;
-                reader.Skip();
-            }
-
-            return false;
-        }
-
-        if (reader.TokenType != JsonTokenType.StartObject)
-            return false;
-        while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
-        {
-            var isFound = reader.ValueTextEquals(name);
-            reader.Read();
-            if (isFound)
-                return true;
-            reader.Skip();
-        }
-
-        return false;
-    }
 }

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text;
 using Ottla.Client.Consuming;
 
 namespace Ottla.RecordSets.Filters;
@@ -150,20 +149,18 @@ internal sealed class FilterParser(string text)
     {
         RejectComparisonWithUnknownField();
         var wanted = ParseLiteral(isOperand: false).Text;
-        var bytes = Encoding.UTF8.GetBytes(wanted);
+        var search = new TextSearch(wanted);
         return record =>
-            FieldComparison.Contains(record.Key, bytes)
-            || FieldComparison.Contains(record.Value, bytes)
-            || AnyHeaderContains(record, wanted, bytes);
+            search.IsIn(record.Key) || search.IsIn(record.Value) || AnyHeaderContains(record, wanted, search);
     }
 
-    private static bool AnyHeaderContains(ConsumedRecord record, string wanted, byte[] wantedBytes)
+    private static bool AnyHeaderContains(ConsumedRecord record, string wanted, TextSearch search)
     {
         foreach (var header in record.Headers)
         {
             if (
                 header.Key.Contains(wanted, StringComparison.Ordinal)
-                || FieldComparison.Contains(header.Value, wantedBytes)
+                || (header.Value is { } value && search.IsIn(value))
             )
                 return true;
         }

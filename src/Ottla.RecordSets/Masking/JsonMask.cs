@@ -12,7 +12,8 @@ namespace Ottla.RecordSets.Masking;
 /// value, and keeps its member names. Null stays null, and a boolean becomes false. A value that several paths name is
 /// replaced once, so that it gets the same pseudonym as elsewhere.
 /// </remarks>
-internal sealed class JsonMask(ReadOnlyMemory<byte> json, Pseudonyms pseudonyms)
+/// <param name="unseen">The fields that this text has are removed from it.</param>
+internal sealed class JsonMask(ReadOnlyMemory<byte> json, Pseudonyms pseudonyms, HashSet<MaskedField> unseen)
 {
     private readonly ArrayBufferWriter<byte> _output = new(json.Length + 1);
     private int _copiedUpTo;
@@ -48,7 +49,7 @@ internal sealed class JsonMask(ReadOnlyMemory<byte> json, Pseudonyms pseudonyms)
         if (positions.Count == 0)
             reader.Skip();
         else if (positions.Exists(position => position.IsAtEnd))
-            ReplaceAll(ref reader);
+            ReplaceWithAllInside(ref reader, positions);
         else if (reader.TokenType == JsonTokenType.StartObject)
             VisitMembers(ref reader, positions);
         else if (reader.TokenType == JsonTokenType.StartArray)
@@ -80,19 +81,28 @@ internal sealed class JsonMask(ReadOnlyMemory<byte> json, Pseudonyms pseudonyms)
 
     private void VisitItems(ref Utf8JsonReader reader, List<PathPosition> positions)
     {
+        List<PathPosition> missing = [.. positions.Where(position => position.NextIndex is not null)];
         for (var index = 0; reader.Read() && reader.TokenType != JsonTokenType.EndArray; index++)
         {
             List<PathPosition> inside = [];
             foreach (var position in positions)
             {
-                if (!int.TryParse(position.NextName, NumberStyles.None, CultureInfo.InvariantCulture, out var named))
+                if (position.NextIndex is null)
                     inside.Add(position);
-                else if (named == index)
+                else if (position.NextIndex == index && missing.Remove(position))
                     inside.Add(position.Advance());
             }
 
             Visit(ref reader, inside);
         }
+
+        RequireOptional(missing);
+    }
+
+    private void ReplaceWithAllInside(ref Utf8JsonReader reader, List<PathPosition> positions)
+    {
+        unseen.ExceptWith(positions.Select(position => position.Field));
+        ReplaceAll(ref reader);
     }
 
     private void ReplaceAll(ref Utf8JsonReader reader)
@@ -130,6 +140,9 @@ internal sealed class JsonMask(ReadOnlyMemory<byte> json, Pseudonyms pseudonyms)
         public bool IsAtEnd => Depth == Field.Path.Length;
 
         public string NextName => Field.Path[Depth];
+
+        public int? NextIndex =>
+            int.TryParse(NextName, NumberStyles.None, CultureInfo.InvariantCulture, out var index) ? index : null;
 
         public PathPosition Advance() => this with { Depth = Depth + 1 };
     }

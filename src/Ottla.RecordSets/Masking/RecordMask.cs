@@ -24,6 +24,10 @@ public sealed class RecordMask(
     private readonly MaskedField[] _keyFields = [.. fields.Where(field => field.Part == RecordPart.Key)];
     private readonly MaskedField[] _valueFields = [.. fields.Where(field => field.Part == RecordPart.Value)];
     private readonly MaskedField[] _headerFields = [.. fields.Where(field => field.Part == RecordPart.Header)];
+    private readonly HashSet<MaskedField> _unseen = [.. fields];
+
+    /// <summary>The fields that no record has had so far. A mistyped name stays among them.</summary>
+    public IReadOnlyCollection<MaskedField> UnseenFields => _unseen;
 
     /// <exception cref="RecordSetException">The record cannot be masked.</exception>
     public async ValueTask<ConsumedRecord> Apply(ConsumedRecord record, CancellationToken cancellation)
@@ -59,11 +63,13 @@ public sealed class RecordMask(
             return await MaskWithSchema(bytes, framed, named, cancellation).ConfigureAwait(false);
 
         var isWhole = Array.Exists(named, field => field.Path.Length == 0);
+        if (isWhole)
+            _unseen.ExceptWith(named);
         if (formats.Of(isKey) is { } format)
             return isWhole ? MaskWithFormat(bytes.Span, format) : throw new InvalidDataException("it has no fields");
         return isWhole && !IsStructuredJson(bytes.Span)
             ? MaskText(bytes.Span)
-            : new JsonMask(bytes, pseudonyms).Apply(named);
+            : new JsonMask(bytes, pseudonyms, _unseen).Apply(named);
     }
 
     private static bool IsStructuredJson(ReadOnlySpan<byte> bytes) =>
@@ -80,7 +86,7 @@ public sealed class RecordMask(
             ?? throw new InvalidDataException($"the schema registry does not have its schema {framed.Id}");
         var schema = registered.Schema.ForTypeOf(framed.Payload.Span);
         var json = schema.ToJson(framed.Payload.Span, isRegistered: true);
-        var masked = new JsonMask(json, pseudonyms).Apply(named);
+        var masked = new JsonMask(json, pseudonyms, _unseen).Apply(named);
         var payload = schema.FromJson(masked, schemaId: 0).AsSpan(SchemaId.IdBytes);
 
         // The stored bytes are longer than the payload by an ID in front, or shorter by the indexes in a header.
@@ -109,7 +115,9 @@ public sealed class RecordMask(
             return headers;
         foreach (var field in _headerFields)
         {
-            if (!field.IsOptional && !Array.Exists(headers, header => header.Key == field.Path[0]))
+            if (Array.Exists(headers, header => header.Key == field.Path[0]))
+                _unseen.Remove(field);
+            else if (!field.IsOptional)
                 throw field.MissingError();
         }
 

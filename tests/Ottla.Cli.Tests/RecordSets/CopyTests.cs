@@ -22,9 +22,14 @@ public sealed class CopyTests
         var expected = await cluster.Dump("from");
         await cluster.Abort(Record("from", 0, "aborted", "x"));
 
-        var preview = await cluster.Succeed("copy", "--topic from --to-topic more");
+        await cluster.Fail("copy", "--topic from --to-topic more --execute", "older than the retention.ms of more");
+        await cluster.Fail(
+            "copy",
+            "--topic from --to-topic equal --mask-if-present headers.emial --mask-secret /secret --execute",
+            "No selected record has headers.emial"
+        );
+        var preview = await cluster.Succeed("copy", "--topic from --to-topic more --accept-expired");
         Assert.StartsWith("Would copy 2,100 records of from to more, into partitions by key", preview.Out);
-        Assert.Contains("older than the retention.ms of more", preview.Notices);
         Assert.Empty(await cluster.Read("more"));
 
         await cluster.Succeed("copy", "--topic from --to-topic equal --compression gzip --execute");

@@ -37,6 +37,7 @@ public sealed class MaskTests
     [InlineData("value.a.b", """{"a":"{\"b\":\"x\"}"}""", "has no value.a.b")]
     [InlineData("value.a", "\0\0\0\0\u0007x", "no registry")]
     [InlineData("value", "\0x", "neither text")]
+    [InlineData("value.a[1]", """{"a":["x"]}""", "has no value.a[1]")]
     [InlineData("headers.by", "x", "has no headers.by")]
     [InlineData("email", "x", "Name one field")]
     [InlineData("offset", "x", "Name one field")]

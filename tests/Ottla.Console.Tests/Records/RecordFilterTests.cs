@@ -39,6 +39,22 @@ public sealed class RecordFilterTests
     public void A_record_matches_if_all_terms_match(string filter, bool matches) =>
         Assert.Equal(matches, RecordFilter.Parse(filter).Matches(Weather));
 
+    [Theory]
+    [InlineData("José", """{"n":"Jos\u00e9"}""", true)]
+    [InlineData("value ~ 'a+b@x'", """{"n":"a\u002Bb@x.com"}""", true)]
+    [InlineData("a/b", """{"n":"a\/c"}""", false)]
+    [InlineData("value.id = 4711", "\uFEFF{\"id\":4711}", true)]
+    [InlineData("value.items.sku = 2", """{"items":[{"sku":1,"x":{"sku":3}},7,{"sku":2}]}""", true)]
+    [InlineData("value.items.sku = 3", """{"items":[{"sku":1,"x":{"sku":3}},{"sku":2}],"sku":3}""", false)]
+    [InlineData("value.items.sku != 2", """{"items":[{"sku":1},{"sku":2}]}""", false)]
+    [InlineData("value.items.sku = null", """{"items":[]}""", true)]
+    [InlineData("value.a.b[1] = 4", """{"a":[{"b":[1,2,3]},{"b":[3,4]}]}""", true)]
+    public void A_value_is_found_however_its_JSON_is_written(string filter, string value, bool matches) =>
+        Assert.Equal(
+            matches,
+            RecordFilter.Parse(filter).Matches(Weather with { Value = Encoding.UTF8.GetBytes(value) })
+        );
+
     [Fact]
     public void A_tombstone_has_no_value_to_match()
     {

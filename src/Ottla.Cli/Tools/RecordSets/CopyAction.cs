@@ -31,7 +31,7 @@ internal sealed class CopyAction(
         var destination = other ?? source;
         await RefuseImplicitCopyOntoItself(other);
         var topics = await selection.DescribeTopics();
-        var destinations = new Destinations(destination, command.Text(RecordsOptions.ToTopic), context);
+        var destinations = new Destinations(destination, command, context);
         foreach (var topic in topics)
             _routes[topic.Name] = await destinations.RouteOf(topic.Name, topic.Partitions.Count);
         var ranges = await FindRanges(topics);
@@ -41,6 +41,8 @@ internal sealed class CopyAction(
         {
             var secret = MaskSecret.ReadOrCreate(command.Text(RecordsOptions.MaskSecret)!, _isDryRun, context);
             _mask = new RecordMask(maskedFields, new Pseudonyms(secret), source.Registry, selection.Formats);
+            if (!command.Has(RecordsOptions.Resume))
+                await RequireEachField(_mask, ranges);
         }
 
         await CopyAll(ranges, destination);
@@ -49,6 +51,40 @@ internal sealed class CopyAction(
             context.Out.WriteLine($"Masked fields: {string.Join(", ", maskedFields.Select(field => field.Name))}.");
         if (_isDryRun)
             context.Out.WriteLine("Nothing was written. Add --execute to copy.");
+    }
+
+    /// <summary>
+    /// Reads until each field has occurred, before anything is written. A mistyped name would copy its values unmasked.
+    /// </summary>
+    private async Task RequireEachField(RecordMask mask, IReadOnlyList<OffsetRange> ranges)
+    {
+        using var progress = new Progress("checking the mask", "offsets", ranges.Sum(range => range.Length), context);
+        using var enough = CancellationTokenSource.CreateLinkedTokenSource(context.Cancelled);
+        await using var consumer = source.CreateConsumer(selection.Isolation);
+        var hasMatch = false;
+        try
+        {
+            await source.CreateScan(consumer, ranges, progress.Report).Run(Check, enough.Token);
+        }
+        catch (OperationCanceledException) when (!context.Cancelled.IsCancellationRequested)
+        {
+            return;
+        }
+
+        if (hasMatch && mask.UnseenFields.Count > 0)
+            throw new ToolException(
+                $"No selected record has {string.Join(" or ", mask.UnseenFields.Select(field => field.Name))}. Correct the name, or leave it out. Nothing was written."
+            );
+
+        async ValueTask Check(ConsumedRecord record)
+        {
+            if (enough.IsCancellationRequested || !await _matcher.Matches(record, context.Cancelled))
+                return;
+            hasMatch = true;
+            await mask.Apply(record, context.Cancelled);
+            if (mask.UnseenFields.Count == 0)
+                await enough.CancelAsync();
+        }
     }
 
     private List<MaskedField> ParseMaskedFields()

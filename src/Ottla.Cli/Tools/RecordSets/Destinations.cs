@@ -3,31 +3,36 @@ using Ottla.Cli.Options;
 using Ottla.Client.Admin;
 using Ottla.Client.Consuming;
 using Ottla.Client.Producing;
+using Ottla.RecordSets;
 using Ottla.Runtime.Text;
 
 namespace Ottla.Cli.Tools.RecordSets;
 
 /// <summary>The way of one source topic's records into a destination topic.</summary>
 /// <param name="KeepsPartitions">Whether the partition counts are equal. Otherwise the key's hash decides.</param>
-/// <param name="RetentionMs">After which age the destination deletes a record; null if never or unknown.</param>
+/// <param name="ExpiredBeforeMs">
+/// An older record is refused, because retention would delete it. Null accepts all.
+/// </param>
 internal sealed record Route(
     string Source,
     string Topic,
     bool KeepsPartitions,
-    long? RetentionMs,
+    long? ExpiredBeforeMs,
     bool ReplacesTimestamps
 )
 {
     public long Count { get; private set; }
 
-    public long OldestTimestampMs { get; private set; } = long.MaxValue;
-
     /// <summary>Counts a record, and returns its copy.</summary>
     public ProducerRecord Add(ConsumedRecord record, bool hasTimestamp = true)
     {
+        if (hasTimestamp && !ReplacesTimestamps && record.TimestampMs >= 0 && record.TimestampMs < ExpiredBeforeMs)
+            throw new RecordSetException(
+                $"A record of {TypedTime.Format(record.TimestampMs)} is older than the retention.ms of {Topic}, which could delete it within minutes. "
+                    + "Raise that config, or add --accept-expired."
+            );
+
         Count++;
-        if (record.TimestampMs >= 0)
-            OldestTimestampMs = Math.Min(OldestTimestampMs, record.TimestampMs);
         return new ProducerRecord(Topic)
         {
             Partition = KeepsPartitions ? record.Partition : null,
@@ -40,8 +45,7 @@ internal sealed record Route(
 }
 
 /// <summary>Decides where a copy or an import writes, and reports it. It creates no topic.</summary>
-/// <param name="toTopic">Null keeps the names.</param>
-internal sealed class Destinations(ClusterClients cluster, string? toTopic, CliContext context)
+internal sealed class Destinations(ClusterClients cluster, ParsedCommand command, CliContext context)
 {
     private readonly Dictionary<(string Source, int? PartitionCount), Route> _routes = [];
 
@@ -51,11 +55,11 @@ internal sealed class Destinations(ClusterClients cluster, string? toTopic, CliC
     {
         if (_routes.TryGetValue((source, partitionCount), out var known))
             return known;
-        var topic = (await cluster.DescribeTopics([toTopic ?? source]))[0];
+        var topic = (await cluster.DescribeTopics([command.Text(RecordsOptions.ToTopic) ?? source]))[0];
         if (topic.IsInternal)
             throw new ToolException($"Topic {topic.Name} is internal, and only brokers write to it.");
 
-        // A user who may only write gets no configs, and therefore no warnings.
+        // A user who may only write gets no configs, so its timestamps are not checked.
         var configs = await cluster.Admin.DescribeConfigs(
             [new(ConfigResourceType.Topic, topic.Name)],
             context.Cancelled
@@ -67,11 +71,12 @@ internal sealed class Destinations(ClusterClients cluster, string? toTopic, CliC
             CultureInfo.InvariantCulture,
             out var retentionMs
         );
+        var refusesExpired = deletes && hasRetention && retentionMs >= 0 && !command.Has(RecordsOptions.AcceptExpired);
         return _routes[(source, partitionCount)] = new Route(
             source,
             topic.Name,
             KeepsPartitions: partitionCount == topic.Partitions.Count,
-            deletes && hasRetention && retentionMs >= 0 ? retentionMs : null,
+            refusesExpired ? context.Time.GetUtcNow().ToUnixTimeMilliseconds() - retentionMs : null,
             ReplacesTimestamps: values.GetValueOrDefault("message.timestamp.type") == "LogAppendTime"
         );
     }
@@ -91,20 +96,10 @@ internal sealed class Destinations(ClusterClients cluster, string? toTopic, CliC
             context.Out.WriteLine(
                 $"{verb} {Amounts.Count(route.Count, "record")}{source}{details} to {route.Topic}, into {placement}."
             );
-            WarnOfTimestamps(route);
+            if (route.ReplacesTimestamps)
+                context.Warn(
+                    $"{route.Topic} replaces the records' timestamps, because it has message.timestamp.type=LogAppendTime"
+                );
         }
-    }
-
-    private void WarnOfTimestamps(Route route)
-    {
-        var ageMs = context.Time.GetUtcNow().ToUnixTimeMilliseconds() - route.OldestTimestampMs;
-        if (route.ReplacesTimestamps)
-            context.Warn(
-                $"{route.Topic} replaces the records' timestamps, because it has message.timestamp.type=LogAppendTime"
-            );
-        else if (ageMs > route.RetentionMs)
-            context.Warn(
-                $"some records are older than the retention.ms of {route.Topic}, so it can delete them within minutes"
-            );
     }
 }

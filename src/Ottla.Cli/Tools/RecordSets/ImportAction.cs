@@ -53,7 +53,7 @@ internal sealed class ImportAction(
             context.Out.WriteLine("Nothing was written. Add --execute to import.");
     }
 
-    private Destinations CreateDestinations() => new(cluster, command.Text(RecordsOptions.ToTopic), context);
+    private Destinations CreateDestinations() => new(cluster, command, context);
 
     private async Task WriteAll(Destinations destinations)
     {

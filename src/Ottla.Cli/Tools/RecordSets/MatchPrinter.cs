@@ -52,9 +52,8 @@ internal sealed class MatchPrinter(CliContext context)
                 $"the record is not behind its {offset}, so it may still be delivered",
             GroupVerdict.Ahead => $"the record is still ahead of it ({offset})",
             GroupVerdict.MayHaveSkipped =>
-                $"the record may have been skipped by a first commit or a reset at {TypedTime.Format(jumpedAtMs!.Value)} ({offset})",
-            GroupVerdict.NoSkipRecorded =>
-                $"it is past the record ({offset}), and no first commit or reset has passed it",
+                $"the record may have been skipped by a first commit or a jump at {TypedTime.Format(jumpedAtMs!.Value)} ({offset})",
+            GroupVerdict.NoSkipRecorded => $"it is past the record ({offset}), and no skip is recorded",
             _ => $"it is past the record ({offset}); whether it skipped the record is unknown",
         };
     }

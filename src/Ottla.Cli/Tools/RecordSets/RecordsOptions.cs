@@ -98,6 +98,10 @@ internal static class RecordsOptions
         "execute",
         "Write the records. Without it, the action only shows what it would do."
     );
+    public static readonly CommandOption AcceptExpired = Flag(
+        "accept-expired",
+        "Also write records that are older than the destination's retention.ms."
+    );
     public static readonly CommandOption ToTopic = Value(
         "to-topic",
         "The topic to write to, which must exist. The default is each record's own topic name."
@@ -176,7 +180,7 @@ internal static class RecordsOptions
     public static readonly Command Import = new(
         "import",
         "Write the records of an export to topics.",
-        [.. _selecting, ImportFile, ToTopic, Compression, FromLine, Execute]
+        [.. _selecting, ImportFile, ToTopic, Compression, FromLine, AcceptExpired, Execute]
     );
     public static readonly Command Copy = new(
         "copy",
@@ -193,6 +197,7 @@ internal static class RecordsOptions
             MaskSecret,
             Compression,
             Resume,
+            AcceptExpired,
             Execute,
         ]
     );
