@@ -144,8 +144,11 @@ public sealed class GroupShard : IShard
         }
     }
 
-    public void ReplayEndTransaction(ProducerId producer, bool commit) =>
+    public void ReplayEndTransaction(ProducerId producer, bool commit)
+    {
         Offsets.Store.EndTransaction(producer, commit);
+        Offsets.Jumps.EndTransaction(producer, commit);
+    }
 
     public void OnLoaded(Decision decision) => ScheduleNextSweep(DeadlineKind.OffsetsExpiry, decision);
 

@@ -45,6 +45,9 @@ public sealed record AuditEvent(
     string? Detail
 )
 {
+    /// <summary>The topic that the detail of a change to a group names.</summary>
+    public string? Topic { get; init; }
+
     /// <summary>The outcome of a completed change or login.</summary>
     public const string Success = "success";
 

@@ -59,6 +59,7 @@ internal static class HistoryEntries
                 Source = item.Outcome == AuditEvent.Success ? ChangeSource.Requested : ChangeSource.Attempted,
                 ResourceType = type,
                 ResourceName = name,
+                Topic = item.Topic,
                 Setting = item.Action,
                 NewValue = kind == ChangeKind.Operation ? Shorten(item.Detail) : null,
                 MetadataFrom = range.From.Value,

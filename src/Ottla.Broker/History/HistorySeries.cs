@@ -51,6 +51,19 @@ internal sealed class HistorySeries(IFileSystem files, string directory, string 
         Invariant.That(parts.Sum(static part => part.Bytes) <= bytesMax);
     }
 
+    /// <summary>
+    /// Begins a file unless the last one is as this series has left it. So a series without entries differs from one
+    /// whose files were deleted.
+    /// </summary>
+    /// <exception cref="IOException">A file cannot be written.</exception>
+    public void EnsureFile(long nowMs)
+    {
+        var parts = TakeParts();
+        if (!_canAppend)
+            BeginFile(parts, nowMs);
+        _parts = parts;
+    }
+
     /// <summary>Deletes the files that hold only expired frames, and ends an old file so that it can expire.</summary>
     /// <exception cref="IOException">A file cannot be written or deleted.</exception>
     public void Expire(long nowMs, long retentionMs)
@@ -72,12 +85,12 @@ internal sealed class HistorySeries(IFileSystem files, string directory, string 
     {
         var contents = new SeriesContents([], []);
         var (expectedNumber, lastMs) = (0L, 0L);
-        GapCause? lack = null;
+        GapCause? lack = GapCause.NotKept;
         foreach (var part in List())
         {
             var file = HistoryFile.Scan(files, PathOf(part));
             if (part.Number != expectedNumber)
-                lack ??= expectedNumber == 0 ? GapCause.Dropped : GapCause.Damaged;
+                lack = expectedNumber == 0 ? GapCause.Dropped : GapCause.Damaged;
             foreach (var frame in file.Frames)
             {
                 lack ??= frame.FollowsDamage ? GapCause.Damaged : null;
@@ -94,7 +107,7 @@ internal sealed class HistorySeries(IFileSystem files, string directory, string 
             }
 
             contents.Frames.AddRange(file.Frames.Where(static frame => !frame.IsStart));
-            lack ??= file.IsWhole ? null : GapCause.Damaged;
+            lack = file.IsWhole ? lack : GapCause.Damaged;
             expectedNumber = part.Number + 1;
         }
 

@@ -87,6 +87,8 @@ internal sealed partial class HistoryStore
 
         AddGap(gap);
         WriteGaps(startedMs);
+        EnsureFile(Changes, startedMs);
+        EnsureFile(Jumps, startedMs);
     }
 
     public void RecordStop(long nowMs)
@@ -146,6 +148,7 @@ internal sealed partial class HistoryStore
     /// <exception cref="IOException">The directory cannot be listed.</exception>
     public IEnumerable<HistoryBody> Read(HistorySeries series, long fromMs, long nowMs, List<HistoryBody.Gap> gaps)
     {
+        EnsureFile(series, nowMs);
         var (frames, missing) = series.Scan(nowMs);
         gaps.AddRange(missing.Select(gap => Gap(gap.Cause, gap.FromMs, gap.ToMs)));
         for (var index = frames.Count - 1; index >= 0; index--)
@@ -167,6 +170,18 @@ internal sealed partial class HistoryStore
             FromMs = fromMs,
             ToMs = toMs,
         };
+
+    private void EnsureFile(HistorySeries series, long nowMs)
+    {
+        try
+        {
+            series.EnsureFile(nowMs);
+        }
+        catch (IOException failure)
+        {
+            LogFailure(failure);
+        }
+    }
 
     private bool TryAppend(HistorySeries series, long timeMs, HistoryBody body)
     {

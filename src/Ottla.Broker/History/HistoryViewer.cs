@@ -25,11 +25,6 @@ internal sealed class HistoryViewer(HistoryRequestBody request, RequestContext c
 
         if (!_seesCluster)
             change.By = null;
-
-        // The details of an operation on a group name topics.
-        var namesTopics = change is { Kind: ChangeKind.Operation, ResourceType: HistoryMessages.GroupType };
-        if (namesTopics && context.Access?.MayDescribeTopic is not null)
-            change.NewValue = null;
         return change;
     }
 
@@ -68,7 +63,8 @@ internal sealed class HistoryViewer(HistoryRequestBody request, RequestContext c
         {
             _ when request is { Topic: null, Group: null } => true,
             HistoryMessages.TopicType => change.ResourceName == request.Topic,
-            HistoryMessages.GroupType => change.ResourceName == request.Group,
+            HistoryMessages.GroupType => change.ResourceName == request.Group
+                || (request.Group is null && change.Topic == request.Topic),
             _ => false,
         };
 
@@ -76,6 +72,8 @@ internal sealed class HistoryViewer(HistoryRequestBody request, RequestContext c
     {
         if (change.Kind is ChangeKind.Acl or ChangeKind.User)
             return _seesCluster;
+        if (change.Topic is { } topic && !Allows(Operation.Describe, ResourceType.Topic, topic))
+            return false;
 
         var isConfig = change.Kind is ChangeKind.Config or ChangeKind.Quota;
         var operation = isConfig ? Operation.DescribeConfigs : Operation.Describe;

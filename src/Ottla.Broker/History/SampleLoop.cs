@@ -73,6 +73,10 @@ internal sealed class SampleLoop(
 
     private void Write(HistoryStore store, long minuteMs, SampledLags sampled)
     {
+        sampled.Jumps.ForEach(jump => jump.TimeMs = minuteMs);
+        if (sampled.Jumps.Count > 0)
+            store.Append(store.Jumps, new() { Jumps = sampled.Jumps }, minuteMs, minuteMs);
+
         foreach (var tier in store.Tiers.Where(tier => IsDue(tier, minuteMs)))
         {
             var sample = new HistoryBody.Sample

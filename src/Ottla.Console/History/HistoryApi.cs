@@ -35,7 +35,7 @@ internal sealed class HistoryApi(ConsoleCluster cluster)
         var request = RequestOf(http);
         request.ToMs = cluster.Time.GetUtcNow().ToUnixTimeMilliseconds();
         request.FromMs = request.ToMs - (hours * TimeSpan.MillisecondsPerHour);
-        request.StepMs = Trends.StepFor(request.FromMs, request.ToMs, PointsMax);
+        Trends.ChooseSamples(request, PointsMax);
         (request.WantsLags, request.WantsSizes, request.IsSummed) = (true, request.Group is null, true);
         var histories = await _query.Run(cluster.Admin, request, cancellation).ConfigureAwait(false);
         var samples = Trends.Merge(histories, isSummed: true).ToDictionary(sample => sample.TimeMs);

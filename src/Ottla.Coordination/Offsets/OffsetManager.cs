@@ -24,6 +24,8 @@ public sealed partial class OffsetManager(GroupTable table, ClassicGroupManager 
 
     internal OffsetStore Store { get; } = new();
 
+    internal JumpReporter Jumps => field ??= new(table, Store);
+
     internal NewPartitionOffsets NewPartitions => field ??= new(Store);
 
     public void Replay(Offset recordOffset, ProducerId producer, OffsetCommitKey key, OffsetCommitValue? value)
@@ -163,7 +165,7 @@ public sealed partial class OffsetManager(GroupTable table, ClassicGroupManager 
 
         // A first commit always needs memory, so other commits save the lookup.
         if (bytes > 0 || decision.Caller.MayBeReset)
-            ReportIfJump(group, topic, offset, decision);
+            Jumps.ReportIfJump(group, topic, offset.Partition, offset.Offset, offset.Producer, decision);
         var key = decision.Arena.Take<OffsetCommitKey>();
         key.Group = group;
         key.Topic = topic.Name;
@@ -180,34 +182,6 @@ public sealed partial class OffsetManager(GroupTable table, ClassicGroupManager 
         decision.Append(new CoordinatorRecord(key, value));
         table.Metrics.RecordCommit();
         return ErrorCode.None;
-    }
-
-    private void ReportIfJump(string group, TopicInfo topic, in OffsetToCommit offset, Decision decision)
-    {
-        if (table.Metrics.OnJump is not { } report || offset.Offset < 0)
-            return;
-
-        var previous = Store.Find(group, topic.Name, offset.Partition)?.Offset.Value;
-        var isFirst = previous is null or < 0;
-        if (!isFirst && (!decision.Caller.MayBeReset || previous == offset.Offset))
-            return;
-
-        var partition = new TopicPartition(topic.Name, offset.Partition);
-        var jump = new OffsetJump(
-            group,
-            partition,
-            topic.Id,
-            isFirst ? null : previous,
-            offset.Offset,
-            decision.Caller
-        );
-        decision.WhenAppended(
-            (error, _) =>
-            {
-                if (error == ErrorCode.None)
-                    report(jump);
-            }
-        );
     }
 
     /// <summary>Reserves memory for an offset. Returns false if the node's limit for offsets is reached.</summary>

@@ -34,7 +34,8 @@ public sealed record ChangeRow(long TimeMs, string Resource, string Change, stri
     private static ChangeRow Of(HistoryBody.Jump jump)
     {
         var isFirst = jump.From < 0;
-        var change = $"{(isFirst ? "first commit" : "reset")} in {jump.Topic}-{jump.Partition}";
+        var kind = jump.WasOutOfRange ? "move from a deleted offset" : "reset";
+        var change = $"{(isFirst ? "first commit" : kind)} in {jump.Topic}-{jump.Partition}";
         var resource = $"{HistoryMessages.GroupType}:{jump.Group}";
         var row = new ChangeRow(jump.TimeMs, resource, change, isFirst ? null : $"{jump.From}", $"{jump.To}");
         return row.With(jump.By is null ? [] : [jump.By]);

@@ -10,7 +10,12 @@ public sealed class HistoryGaps(IEnumerable<BrokerHistory> histories)
     /// <summary>A broker in a crash loop has thousands.</summary>
     private const int PeriodsPerCauseMax = 3;
 
-    private readonly List<HistoryBody.Gap> _gaps = [.. histories.SelectMany(history => history.Body.Gaps)];
+    private readonly List<HistoryBody.Gap> _gaps =
+    [
+        .. histories
+            .SelectMany(history => history.Body.Gaps)
+            .DistinctBy(gap => (gap.Broker, gap.Cause, gap.FromMs, gap.ToMs)),
+    ];
 
     /// <summary>Whether a broker could not be asked at all.</summary>
     public bool LacksBroker =>
@@ -82,7 +87,7 @@ public sealed class HistoryGaps(IEnumerable<BrokerHistory> histories)
             GapCause.Crashed => "the broker did not stop gracefully",
             GapCause.Damaged => "a file is damaged or was deleted",
             GapCause.NotWritten => "it could not be written",
-            GapCause.Dropped => "it was dropped to keep within ottla.history.max.bytes",
+            GapCause.Dropped => "its files were deleted, by hand or to keep within ottla.history.max.bytes",
             GapCause.TooMuch => "there is too much to return, so choose a topic, a group or a shorter period",
             GapCause.Removed => "the broker was unregistered",
             GapCause.Unreachable => "the broker is down or does not respond",

@@ -9,8 +9,18 @@ public static class Trends
 {
     private static readonly long[] _stepsInMinutes = [1, 5, 15, 60, 4 * 60, 12 * 60, 24 * 60];
 
-    /// <summary>The finest round step that needs at most this many points.</summary>
-    public static long StepFor(long fromMs, long toMs, int pointsMax)
+    /// <summary>
+    /// Sets the finest round step that needs at most this many points. The period moves back to full minutes, so that
+    /// each result has the time of a sample.
+    /// </summary>
+    public static void ChooseSamples(HistoryRequestBody request, int pointsMax)
+    {
+        request.FromMs -= request.FromMs % HistoryMessages.SampleIntervalMs;
+        request.ToMs -= request.ToMs % HistoryMessages.SampleIntervalMs;
+        request.StepMs = StepFor(request.FromMs, request.ToMs, pointsMax);
+    }
+
+    private static long StepFor(long fromMs, long toMs, int pointsMax)
     {
         var minutes = (toMs - fromMs) / HistoryMessages.SampleIntervalMs / pointsMax;
         var days = (minutes / _stepsInMinutes[^1]) + 1;

@@ -72,6 +72,24 @@ public sealed class HistoryStoreTests
         }
     }
 
+    [Theory]
+    [InlineData("changes", false)]
+    [InlineData("changes", true)]
+    [InlineData("ottla-history", false)]
+    [InlineData("ottla-history", true)]
+    public void Deleted_files_leave_a_gap(string name, bool isStopped)
+    {
+        var written = Write(Start + Minute);
+        if (isStopped)
+            _store.RecordStop(Start + (2 * Minute));
+        foreach (var entry in _disk.List("/d").Where(entry => entry.Name.Contains(name)).ToList())
+            _disk.DeleteFile($"/d/{entry.Name}");
+        if (isStopped)
+            _store = Open(Start + (3 * Minute));
+
+        Assert.Contains(Read(Start + (4 * Minute)).Gaps, gap => gap.Overlaps(written, written));
+    }
+
     [Fact]
     public void A_flood_of_jumps_stays_within_the_limit_and_pushes_out_no_change()
     {

@@ -17,6 +17,9 @@ public sealed class HistoryTests : IAsyncDisposable
         _cluster = new(
             ("offsets.topic.replication.factor", "1"),
             ("offsets.topic.num.partitions", "1"),
+            ("transaction.state.log.replication.factor", "1"),
+            ("transaction.state.log.min.isr", "1"),
+            ("transaction.state.log.num.partitions", "1"),
             ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
             ("allow.everyone.if.no.acl.found", "true"),
             ("ssl.key.password", "planted-1"),
@@ -156,6 +159,61 @@ public sealed class HistoryTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_reset_of_each_partition_in_turn_and_a_move_from_a_deleted_offset_are_recorded()
+    {
+        await _cluster.GrowTo(1);
+        await _cluster.Create("t", [.. Enumerable.Repeat<int[]>([1], 12)]);
+        await Succeed("consumer-groups", "--group wide --topic t --reset-offsets --to-earliest --execute");
+        foreach (var partition in Enumerable.Range(0, 12))
+            await _cluster.Admin.Groups.AlterOffsets(
+                "wide",
+                new Dictionary<TopicPartition, Offset> { [new("t", partition)] = new(1) }
+            );
+        await _cluster.Create("short", [1]);
+        await Produce("short", 10);
+        await Commit("late", "short", 0);
+        await _cluster.Admin.DeleteRecords(new Dictionary<TopicPartition, Offset> { [new("short", 0)] = new(7) });
+        await _clock.SkipMinutes(1, brokers: 1);
+        Assert.Equal(3, (int)Assert.Single(await Rows("lag", "--group late"))["lag"]!);
+        await Succeed("console-consumer", "--topic short --group late --from-beginning --max-messages 3");
+        await _clock.SkipMinutes(1, brokers: 1);
+
+        var changes = (await Rows("changes")).ConvertAll(row => $"{row["change"]} {row["oldValue"]} {row["newValue"]}");
+
+        Assert.Equal(12, changes.Count(change => change.StartsWith("reset in t-", StringComparison.Ordinal)));
+        Assert.Contains("move from a deleted offset in short-0 0 10", changes);
+    }
+
+    [Fact]
+    public async Task A_jump_in_a_transaction_is_recorded_only_if_that_commits()
+    {
+        await _cluster.GrowTo(1);
+        await _cluster.Create("t", [1]);
+        await using var producer = new Producer(
+            _cluster.Client,
+            new() { TransactionalId = "mover" },
+            _cluster.Platform
+        );
+        await producer.InitTransactions();
+
+        foreach (var (offset, commits) in new[] { (9, false), (2, true), (5, true) })
+        {
+            producer.BeginTransaction();
+            await producer.SendOffsets(
+                new Dictionary<TopicPartition, Offset> { [new("t", 0)] = new(offset) },
+                new("g")
+            );
+            await (commits ? producer.CommitTransaction() : producer.AbortTransaction());
+        }
+
+        var rows = await TestWait.Until(() => Rows("changes", "--group g"), rows => rows.Count >= 2);
+        Assert.Equal(
+            ["first commit in t-0 2", "reset in t-0 5"],
+            rows.Select(row => $"{row["change"]} {row["newValue"]}")
+        );
+    }
+
+    [Fact]
     public async Task A_user_sees_only_what_it_may_describe_and_no_other_users()
     {
         await _cluster.GrowTo(1);
@@ -185,7 +243,7 @@ public sealed class HistoryTests : IAsyncDisposable
     [Fact]
     public async Task A_bundle_has_the_history_and_no_planted_secret_or_record()
     {
-        await _cluster.GrowTo(1);
+        await _cluster.GrowTo(2);
         await _cluster.Create("t", [1]);
         await Produce("t", 3);
         await Commit("g", "t", 1);
@@ -195,7 +253,8 @@ public sealed class HistoryTests : IAsyncDisposable
             "--alter --broker 1 --add-config listener.name.x.ssl.key.password=planted-4,my.token=planted-5"
         );
         await _cluster.Configure(ConfigResourceType.Topic, "t", "retention.ms", "7777777");
-        await _clock.SkipMinutes(1, brokers: 1);
+        await _cluster.WaitForMetadata();
+        await _clock.SkipMinutes(1, brokers: 2);
         var runner = Runner().WithFile("/client", "ssl.key.password=planted-6");
 
         var run = await _cluster.Run(
@@ -213,6 +272,7 @@ public sealed class HistoryTests : IAsyncDisposable
         Assert.Contains("topic t has 1 partition", files["findings.txt"]);
         Assert.Contains(Network.Connections.Software.Version, files["versions.txt"]);
         Assert.Matches("Topic:t +retention.ms .* 7777777", files["configs.txt"]);
+        Assert.Matches("(?s)Broker:1 .*Broker:2 ", files["configs.txt"]);
         Assert.Matches("my.token", files["history-changes.txt"]);
         Assert.Matches("g +t +2", files["history-lag-day.txt"]);
         Assert.Contains("The metrics of broker 1 are missing", files["README.txt"]);

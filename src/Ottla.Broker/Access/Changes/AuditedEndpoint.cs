@@ -128,7 +128,12 @@ internal sealed class AuditedEndpoint(Endpoint endpoint, ChangeAudit audit, Chan
         return events;
 
         void Write(Change change, string outcome) =>
-            events.Add(new(AuditKind.Change, source, Key.ToString(), change.Resource, outcome, change.Detail));
+            events.Add(
+                new(AuditKind.Change, source, Key.ToString(), change.Resource, outcome, change.Detail)
+                {
+                    Topic = change.Topic,
+                }
+            );
     }
 
     /// <summary>Groups the results that belong to one of the changes, without duplicates.</summary>

@@ -8,7 +8,11 @@ namespace Ottla.Broker.Access.Changes;
 /// <param name="Resource">Such as `Topic:orders`.</param>
 /// <param name="Detail">What is requested, without secrets.</param>
 /// <param name="Key">Finds the item's result in the response, by equality.</param>
-internal sealed record Change(string Resource, string? Detail, object Key);
+internal sealed record Change(string Resource, string? Detail, object Key)
+{
+    /// <inheritdoc cref="Ottla.Security.AuditEvent.Topic"/>
+    public string? Topic { get; init; }
+}
 
 /// <summary>The result of the changes with one key.</summary>
 /// <param name="Key">See <see cref="Change.Key"/>.</param>

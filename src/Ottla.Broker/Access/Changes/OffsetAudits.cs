@@ -91,5 +91,5 @@ internal static class OffsetAudits
         TopicChange(groupId, topic, $" partition={partition}{detail}", (topic, partition));
 
     private static Change TopicChange(string groupId, string topic, string detail, object key) =>
-        new($"Group:{Quote.Of(groupId)}", $"topic={Quote.Of(topic)}{detail}", key);
+        new($"Group:{Quote.Of(groupId)}", $"topic={Quote.Of(topic)}{detail}", key) { Topic = Quote.Of(topic) };
 }

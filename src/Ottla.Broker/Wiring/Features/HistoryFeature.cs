@@ -22,7 +22,7 @@ internal sealed class HistoryFeature : BrokerFeature
         Recorder = new HistoryRecorder(store, host.Time, host.Fault);
         _samples = new SampleLoop(
             Recorder,
-            new LagSampler(groups.Coordinator, groups.Lookups, shares.Progress),
+            new LagSampler(groups.Coordinator, groups.Lookups, shares.Progress, node.PublishedMetadata),
             replication.Partitions,
             replication.Logs.All,
             node.ClusterMember.Clocks.GetRetentionTimeMs,

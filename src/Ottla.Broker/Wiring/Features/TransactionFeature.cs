@@ -119,7 +119,8 @@ internal sealed class TransactionFeature : BrokerFeature
             Serve.With<TxnOffsetCommitRequest, TxnOffsetCommitResponse, TxnOffsetCommit>(
                 new(
                     new TransactionalOffsets(_groups.Coordinator, _groups.Log, _verifier, IsVerificationEnabled),
-                    _node.PublishedMetadata
+                    _node.PublishedMetadata,
+                    _node.Host.Time
                 )
             ),
             Serve.With<DescribeTransactionsRequest, DescribeTransactionsResponse, DescribeTransactions>(

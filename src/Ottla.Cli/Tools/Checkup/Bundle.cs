@@ -99,7 +99,7 @@ internal sealed class Bundle(AdminClient admin, CliContext context)
         );
         var gaps = new HistoryGaps(changes);
         Add("history-changes.txt", HistoryTables.Changes(changes));
-        List<string> missing = [.. gaps.Describe()];
+        List<BrokerHistory> all = [.. changes];
         foreach (var (period, days) in ((string, int)[])[("day", 1), ("month", 30)])
         {
             var fromMs = Math.Clamp(gaps.BeginMs, nowMs - (days * TimeSpan.MillisecondsPerDay), nowMs);
@@ -107,18 +107,18 @@ internal sealed class Bundle(AdminClient admin, CliContext context)
             {
                 FromMs = fromMs,
                 ToMs = nowMs,
-                StepMs = Trends.StepFor(fromMs, nowMs, TrendPointsMax),
                 WantsLags = true,
                 WantsSizes = true,
             };
+            Trends.ChooseSamples(request, TrendPointsMax);
             var trends = await query.Run(admin, request, context.Cancelled);
             Add($"history-lag-{period}.txt", HistoryTables.Lags(trends));
             Add($"history-topics-{period}.txt", HistoryTables.Topics(trends));
             Add($"history-disks-{period}.txt", HistoryTables.Disks(trends));
-            missing.AddRange(new HistoryGaps(trends).Describe());
+            all.AddRange(trends);
         }
 
-        Gaps.AddRange(missing.Distinct());
+        Gaps.AddRange(new HistoryGaps(all).Describe());
     }
 
     private async Task TryRead(string gap, Func<Task> read)
@@ -142,6 +142,7 @@ internal sealed class Bundle(AdminClient admin, CliContext context)
         output.Out.WriteLine(
             "It holds no passwords, keys or records. It does hold the names of hosts, users, topics and groups."
         );
+        output.Out.WriteLine("Of dedicated controllers, it has only the findings.");
         foreach (var gap in Gaps)
             output.Out.WriteLine(gap);
     }

@@ -81,7 +81,8 @@ internal static class BundleTables
             .. cluster.Brokers.Values.Where(broker => !broker.IsReachable).Select(broker => $"Broker:{broker.Id}"),
         ];
         List<(ConfigResource Resource, ConfigEntry Entry)> rows = [];
-        foreach (var resources in brokers.Concat(topics).Chunk(TopicsPerRequestMax))
+        // A broker describes only its own configs.
+        foreach (var resources in brokers.Chunk(1).Concat(topics.Chunk(TopicsPerRequestMax)))
         {
             foreach (var described in await admin.DescribeConfigs(resources, cancellation))
             {

@@ -79,13 +79,7 @@ internal sealed class HistoryTool : CommandTool
         using var admin = Clients.CreateAdmin(command.Text(_server)!, command.Text(_config), context);
         var query = new HistoryQuery(context.Time);
         if (command.Command != _changes)
-            request.StepMs = await FindStep(
-                query,
-                admin,
-                request,
-                command.Command == _disk ? DiskPointsMax : PointsMax,
-                context
-            );
+            await ChooseSamples(query, admin, request, command.Command == _disk ? DiskPointsMax : PointsMax, context);
 
         var histories = await query.Run(admin, request, context.Cancelled);
         var gaps = new HistoryGaps(histories);
@@ -153,7 +147,7 @@ internal sealed class HistoryTool : CommandTool
     /// <summary>
     /// A young history gets a finer step than its period would. The start of the period moves accordingly.
     /// </summary>
-    private static async Task<long> FindStep(
+    private static async Task ChooseSamples(
         HistoryQuery query,
         AdminClient admin,
         HistoryRequestBody request,
@@ -164,7 +158,7 @@ internal sealed class HistoryTool : CommandTool
         var onlyGaps = new HistoryRequestBody { FromMs = request.FromMs, ToMs = request.ToMs };
         var beginMs = new HistoryGaps(await query.Run(admin, onlyGaps, context.Cancelled)).BeginMs;
         request.FromMs = Math.Clamp(beginMs - 1, request.FromMs, request.ToMs);
-        return Trends.StepFor(request.FromMs, request.ToMs, pointsMax);
+        Trends.ChooseSamples(request, pointsMax);
     }
 
     private static void WriteForecast(IReadOnlyList<BrokerHistory> histories, CliContext context)
