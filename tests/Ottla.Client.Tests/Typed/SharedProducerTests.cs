@@ -164,6 +164,51 @@ public sealed class SharedProducerTests : OwnClusterTests
         async Task Flush() => await producer.FlushAsync();
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_request_that_enqueues_in_an_async_method_learns_of_its_lost_record(bool enqueuesDirectlyToo)
+    {
+        var producer = await ProducerWithCompactedTopic();
+        var request = new AsyncLocal<string> { Value = "own" };
+        await Enqueue(WithoutKey);
+        await Assert.ThrowsAsync<BrokerException>(RunOtherRequest);
+        await RunOtherRequest();
+        if (enqueuesDirectlyToo)
+            await producer.EnqueueAsync("t", "k", "direct");
+        await Assert.ThrowsAsync<BrokerException>(Flush);
+        await Enqueue(new("t", "k", "good"));
+        await Flush();
+
+        async Task RunOtherRequest()
+        {
+            request.Value = "other";
+            await Enqueue(new("t", "k", "other"));
+            await Flush();
+        }
+
+        async Task Enqueue(KafkaMessage<string, string> message) => await producer.EnqueueAsync(message);
+
+        async Task Flush() => await producer.FlushAsync();
+    }
+
+    [Fact]
+    public async Task A_task_that_has_been_told_of_a_lost_record_does_not_end_it_for_its_parent()
+    {
+        var producer = await ProducerWithCompactedTopic();
+        await producer.EnqueueAsync(WithoutKey);
+        await Task.Run(async () =>
+        {
+            var flush = producer.FlushAsync();
+            await Assert.ThrowsAsync<BrokerException>(() => flush);
+            await producer.EnqueueAsync("t", "k", "other");
+            await producer.FlushAsync();
+        });
+        var own = producer.FlushAsync();
+        await Assert.ThrowsAsync<BrokerException>(() => own);
+        await producer.FlushAsync();
+    }
+
     [Fact]
     public async Task A_flush_leaves_the_failure_of_a_later_record_to_the_next_flush()
     {
