@@ -64,7 +64,11 @@ internal sealed class FailedRecordWriter(IKafkaClient client, string groupId, Ti
         headers[DeadLetterHeaders.RetryTimestamp] = isDeadLetter
             ? null
             : time.GetUtcNow().ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture);
-        var copy = new RawMessage(topic, record.RawKey, record.RawValue) { Headers = headers };
+        var copy = new RawMessage(topic, record.RawKey, record.RawValue)
+        {
+            Headers = headers,
+            Partition = topic == record.Topic ? record.Partition : null,
+        };
         if (await SendUnlessTooLarge(_producer, copy, cancellationToken).ConfigureAwait(false))
             return true;
         if (await SendUnlessTooLarge(_compressingProducer.Value, copy, cancellationToken).ConfigureAwait(false))

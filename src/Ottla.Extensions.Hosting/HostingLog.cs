@@ -102,4 +102,19 @@ internal static partial class HostingLog
         Message = "Group {Group}: {Record} waits for an unavailable dependency; retrying in {Delay}"
     )]
     public static partial void LogOutage(ILogger logger, Exception error, string group, string record, TimeSpan delay);
+
+    [LoggerMessage(
+        EventId = 11,
+        Level = LogLevel.Warning,
+        Message = "Group {Group}: the worker stops during the last delivery of {Record}, so it has written a copy to {Topic}"
+    )]
+    public static partial void LogJobSaved(ILogger logger, string group, string record, string topic);
+
+    [LoggerMessage(
+        EventId = 12,
+        Level = LogLevel.Error,
+        Message = "Group {Group}: the broker may drop {Record} because the worker stops during its last delivery, and cannot write a copy "
+            + "to {Topic}: {Reason} Send the job again, and give the group a dead-letter topic"
+    )]
+    public static partial void LogJobNotSaved(ILogger logger, string group, string record, string topic, string reason);
 }

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Ottla.Client;
+using Ottla.Client.Consuming;
 using Ottla.Protocol.Primitives;
 using static Ottla.Extensions.Hosting.HostingLog;
 
@@ -7,8 +8,9 @@ namespace Ottla.Extensions.Hosting;
 
 /// <summary>The share consumers of one hosted handler, and what they do with a failed job. Thread-safe.</summary>
 /// <remarks>
-/// A stop releases all jobs that the consumers hold, which drops those in their last delivery. The worker therefore
-/// stops by itself only while it holds no such job. Otherwise it keeps the failed job, and retries it.
+/// A stop releases all jobs that the consumers hold, which would drop those in their last delivery. The worker
+/// therefore stops by itself only while it holds no such job. Otherwise it keeps the failed job, and retries it. If the
+/// application stops it, <see cref="LastDeliverySaver"/> stores a copy.
 /// </remarks>
 /// <param name="time">The application's clock, which times the retries.</param>
 internal sealed class QueueWorker<TKey, TValue>(
@@ -22,6 +24,14 @@ internal sealed class QueueWorker<TKey, TValue>(
     private readonly KafkaHandlerOptions<TKey, TValue> _options = handler.Options;
     private readonly PausedGroups _pausedGroups = services.GetClientService<PausedGroups>(handler.ClientKey);
     private readonly ConsumerOutages _outages = services.GetClientService<ConsumerOutages>(handler.ClientKey);
+
+    private readonly LastDeliverySaver _saver = new(
+        client,
+        handler.GroupId,
+        handler.Options.DeadLetterTopic,
+        time,
+        log
+    );
 
     /// <summary>It is complete before any consumer runs. An application's own consumer types are not in it.</summary>
     private readonly List<KafkaShareConsumer<TKey, TValue>> _consumers = [];
@@ -45,6 +55,9 @@ internal sealed class QueueWorker<TKey, TValue>(
 
     public Task WaitUntilNoneFetches(CancellationToken cancellation) =>
         Task.WhenAll(_consumers.Select(consumer => consumer.WaitForFetches(cancellation)));
+
+    public Task<bool> TrySave(ConsumedRecord record, CancellationToken cancellation) =>
+        _saver.TrySave(record, cancellation);
 
     public async Task Run(
         IKafkaShareConsumer<TKey, TValue> consumer,
@@ -88,7 +101,7 @@ internal sealed class QueueWorker<TKey, TValue>(
                     default:
                         outage ??= _outages.Begin(new(handler.GroupId, job.ToString(), failure.Error));
                         Log(
-                            "kept and retried, because the group may drop a job if this worker stops. "
+                            "kept and retried, because a stop could use up a job's last delivery. "
                                 + $"Fix the cause, or set the group's config {ShareGroupConfig.DeadLetterTopicName}"
                         );
                         await Task.Delay(_options.OutageDelayAfter(round), time, stopping).ConfigureAwait(false);

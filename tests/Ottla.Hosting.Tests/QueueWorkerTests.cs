@@ -11,6 +11,7 @@ namespace Ottla.Hosting.Tests;
 public sealed class QueueWorkerTests : OwnHostTests
 {
     private volatile bool _isFixed;
+    private Exception _error = new IOException("The database is down.");
 
     [Theory]
     [InlineData(1, null, 4)]
@@ -59,6 +60,54 @@ public sealed class QueueWorkerTests : OwnHostTests
     }
 
     [Fact]
+    public async Task A_stop_during_the_last_delivery_appends_the_job_to_its_partition_again()
+    {
+        await AddWorker(_ => { }, ("share.delivery.count.limit", "2"));
+        await StopDuringSecondDelivery();
+        Assert.Equal(1, await NextDeliveryOfBadJob());
+        var jobs = await Kafka.ReadAllAsync("t");
+        Assert.Equal(["a", "bad", "b", "bad"], jobs.Select(job => job.Value));
+        Assert.Equal("1", jobs[^1].Headers[DeadLetterHeaders.Offset]);
+    }
+
+    [Fact]
+    public async Task A_stop_during_an_outage_writes_a_job_in_its_last_delivery_to_the_dead_letter_topic()
+    {
+        await Kafka.CreateTopicAsync("failed");
+        _error = new DependencyUnavailableException("The database is down.");
+        await AddWorker(options => options.DeadLetterTopic = "failed", ("share.delivery.count.limit", "2"));
+        await StopDuringSecondDelivery();
+        Assert.Equal("bad", Assert.Single(await Kafka.ReadAllAsync("failed")).Value);
+        Assert.Equal(3, (await Kafka.ReadAllAsync("t")).Count);
+    }
+
+    [Fact]
+    public async Task A_stop_copies_no_job_that_has_another_delivery()
+    {
+        _error = new DependencyUnavailableException("The database is down.");
+        await AddWorker(_ => { }, ("share.delivery.count.limit", "3"));
+        await StopDuringSecondDelivery();
+        Assert.Equal(3, await NextDeliveryOfBadJob());
+        Assert.Equal(3, (await Kafka.ReadAllAsync("t")).Count);
+    }
+
+    [Theory]
+    [InlineData("cleanup.policy", "compact", "is compacted")]
+    [InlineData("max.message.bytes", "100", "too large")]
+    public async Task A_stop_fails_if_it_cannot_save_a_job(string config, string value, string reason)
+    {
+        await AddWorker(_ => { }, ("share.delivery.count.limit", "2"));
+        await using var client = Kafka.CreateClient();
+        await client.Admin.SetTopicConfigAsync("t", config, value);
+        await StopDuringSecondDelivery();
+        var exitCode = Environment.ExitCode;
+        Environment.ExitCode = 0;
+        Assert.Equal(1, exitCode);
+        Assert.Matches($"t-0@1 .*{reason}", Logs.Text);
+        Assert.Equal(3, (await Kafka.ReadAllAsync("t")).Count);
+    }
+
+    [Fact]
     public async Task A_job_is_rejected_if_it_is_not_to_be_retried()
     {
         await AddWorker(options => options.ShouldRetry = _ => false);
@@ -104,7 +153,13 @@ public sealed class QueueWorkerTests : OwnHostTests
         if (job == "bad" && _isFixed)
             return RecordCall("fixed");
         Calls.Enqueue(job);
-        return job == "bad" ? throw new IOException("The database is down.") : Task.CompletedTask;
+        return job == "bad" ? throw _error : Task.CompletedTask;
+    }
+
+    private async Task StopDuringSecondDelivery()
+    {
+        Assert.Equal(1, await NextDeliveryOfBadJob());
+        await RunUntil(() => TestWait.Until(() => Calls.Count(call => call == "bad") >= 2));
     }
 
     private async Task<string> RunUntilFailure()

@@ -87,6 +87,20 @@ internal sealed class AcquiredRecords(
         return CurrentAndWaiting.Max(entry => entry.Record.DeliveryCount) ?? 0;
     }
 
+    /// <summary>Accepts the waiting records that meet a condition, including those of completed fetches.</summary>
+    public async Task AcceptWaitingWhere(Func<ConsumedRecord, Task<bool>> shouldAccept)
+    {
+        EnqueueRecords(await fetcher.CollectCompletedFetches().ConfigureAwait(false));
+        for (var left = _waiting.Count; left > 0; left--)
+        {
+            var entry = _waiting.Dequeue();
+            if (entry.FetchResult.IsStillAcquired && await shouldAccept(entry.Record).ConfigureAwait(false))
+                entry.Acknowledge(AcknowledgeType.Accept);
+            else
+                _waiting.Enqueue(entry);
+        }
+    }
+
     public void ReleaseWaiting()
     {
         _acquireLimit.RecordReleased(_waiting.Count);

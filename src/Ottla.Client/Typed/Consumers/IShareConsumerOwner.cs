@@ -1,3 +1,5 @@
+using Ottla.Client.Consuming;
+
 namespace Ottla.Client;
 
 /// <summary>Coordinates the share consumers that one hosted queue worker runs. Thread-safe.</summary>
@@ -11,4 +13,10 @@ internal interface IShareConsumerOwner
     /// only to release them too, which uses up a delivery.
     /// </summary>
     Task WaitUntilNoneFetches(CancellationToken cancellation);
+
+    /// <summary>
+    /// Is called for each record that a loop which has ended would release. Returns true if the owner has stored a
+    /// copy, so that the record is accepted instead.
+    /// </summary>
+    Task<bool> TrySave(ConsumedRecord record, CancellationToken cancellation);
 }

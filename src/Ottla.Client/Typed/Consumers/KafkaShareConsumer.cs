@@ -314,6 +314,8 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
         try
         {
             using var timeoutSource = _context.CreateTimeoutSource(_context.LoopCommitTimeLeft, _closeTimedOut.Token);
+            if (Owner is not null && !_lifetime.IsClosing)
+                await AcceptSavedRecords(Owner, timeoutSource.Token).ConfigureAwait(false);
             AcknowledgeCurrent();
             if (!_lifetime.IsClosing)
                 await _records.ReleaseAll(timeoutSource.Token).ConfigureAwait(false);
@@ -323,6 +325,17 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
             _recordsGate.Release();
             _lifetime.EndLoop();
         }
+    }
+
+    private async Task AcceptSavedRecords(IShareConsumerOwner owner, CancellationToken cancellation)
+    {
+        if (_current is { } current && _currentAcknowledgement is null)
+        {
+            if (await owner.TrySave(current, cancellation).ConfigureAwait(false))
+                _currentAcknowledgement = AcknowledgeType.Accept;
+        }
+
+        await _records.AcceptWaitingWhere(record => owner.TrySave(record, cancellation)).ConfigureAwait(false);
     }
 
     private void AcknowledgeCurrent()
