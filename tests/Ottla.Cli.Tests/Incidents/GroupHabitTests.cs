@@ -22,6 +22,24 @@ public sealed class GroupHabitTests : IAsyncLifetime
 
     public ValueTask DisposeAsync() => _incident.DisposeAsync();
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_consumer_that_is_stuck_at_the_first_record_of_one_partition_is_reported(bool isOtherBusy)
+    {
+        await _consumer.Join(partitions: 2);
+        var offset = 0;
+        _incident.Step = async () =>
+        {
+            await _producer.Produce("orders", count: 10, partition: 1);
+            if (isOtherBusy)
+                await _producer.Produce("orders", count: 10);
+            await _consumer.Commit(isOtherBusy ? offset += 10 : 0);
+        };
+        await _incident.Finds("group-stuck", "has never committed an offset in orders-1");
+        Assert.DoesNotContain(await _incident.StepOnce(), finding => finding.Rule == "group-slow");
+    }
+
     [Fact]
     public async Task A_killed_consumer_is_not_called_alive()
     {

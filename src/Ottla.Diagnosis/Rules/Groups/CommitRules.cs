@@ -16,9 +16,11 @@ internal sealed class CommitRules(ClusterSnapshot cluster, GroupSnapshot group, 
     /// </summary>
     private const int ExpiryShownMs = 60 * 60_000;
 
-    public bool NeedSecondSample => group.Members.Any(member => UncommittedPartitionsOf(member).Any());
+    public bool NeedSecondSample =>
+        group.Members.Any(member => UncommittedPartitionsOf(member).Any() || UnstartedPartitionsOf(member).Any());
 
-    public Finding? Find() => CheckExpiredOffsets() ?? CheckMissingCommits() ?? CheckOmittedPartitions();
+    public Finding? Find() =>
+        CheckExpiredOffsets() ?? CheckMissingCommits() ?? CheckUnstartedPartitions() ?? CheckOmittedPartitions();
 
     /// <summary>An application may read only some partitions on purpose, so this is advice.</summary>
     private Finding? CheckOmittedPartitions()
@@ -95,10 +97,23 @@ internal sealed class CommitRules(ClusterSnapshot cluster, GroupSnapshot group, 
     /// <summary>
     /// Returns the member's partitions with readable records, if the group has run for a while without a commit.
     /// </summary>
-    private IEnumerable<TopicPartition> UncommittedPartitionsOf(MemberSnapshot member)
+    private IEnumerable<TopicPartition> UncommittedPartitionsOf(MemberSnapshot member) =>
+        cluster.Offsets.HasNoCommits(group) ? PartitionsWithOldRecords(member) : [];
+
+    /// <summary>Returns the member's partitions without a commit, if it keeps up in all of its others.</summary>
+    private IEnumerable<TopicPartition> UnstartedPartitionsOf(MemberSnapshot member)
+    {
+        // A consumer with a backlog may not have reached the other partitions yet.
+        var own = progress.Lags.FindAll(lag => lag.Owner == member);
+        if (own.Count == 0 || own.Exists(lag => lag.IsNextRecordLate || lag is { Lag: > 0, NextRecordAgeMs: null }))
+            return [];
+        return PartitionsWithOldRecords(member).Except(own.Select(lag => lag.Partition));
+    }
+
+    private IEnumerable<TopicPartition> PartitionsWithOldRecords(MemberSnapshot member)
     {
         var hasHadTime = group.State == "Stable" && group.SettledMs >= GroupProgress.OverdueMsMin;
-        if (!hasHadTime || !cluster.Offsets.HasNoCommits(group))
+        if (!hasHadTime)
             return [];
 
         var first = cluster.EarlierOffsets ?? cluster.Offsets;
@@ -130,6 +145,23 @@ internal sealed class CommitRules(ClusterSnapshot cluster, GroupSnapshot group, 
             && reader.Topic == partition.Topic
             && ClientAt(reader.ClientId, reader.Host) == member.Name
         );
+    }
+
+    /// <summary>The consumer may have started at the end and be about to commit, so this is advice.</summary>
+    private Finding? CheckUnstartedPartitions()
+    {
+        var unstarted = group.Members.SelectMany(UnstartedPartitionsOf).Where(GetsRecords).ToList();
+        if (unstarted.Count == 0)
+            return null;
+
+        var problem = $"has never committed an offset in {NameList.Of(unstarted)}, although records arrive there";
+        return group.Warning("group-stuck", problem, unstarted.Select(partition => partition.Topic)) with
+        {
+            Harm = Harm.Advice,
+            Effect = "The records there may be unprocessed, and do not count toward its lag.",
+            Cause = "It keeps up in its other partitions. It may be retrying the first record, or have paused there.",
+            Remedy = "The consumer's log shows whether a record fails.",
+        };
     }
 
     private Finding? CheckMissingCommits()

@@ -28,8 +28,11 @@ internal sealed class LagRules(ClusterSnapshot cluster, GroupSnapshot group, Gro
     /// <param name="explainedTopics">The topics that already have a finding.</param>
     public IEnumerable<Finding> Find(HashSet<string> explainedTopics)
     {
+        // A backlog that is only in partitions without a commit is left to the checks for missing commits.
         var slow = Workloads.FindAll(workload =>
-            workload.FallsBehind && !workload.Partitions.Any(partition => explainedTopics.Contains(partition.Topic))
+            workload.FallsBehind
+            && workload.Lags.Exists(lag => lag.Lag > 0)
+            && !workload.Partitions.Any(partition => explainedTopics.Contains(partition.Topic))
         );
         if (slow.Count > 0)
             return [SlowFinding(slow).AsAdviceUnless(slow.Exists(HasWaitedTooLong))];
