@@ -154,6 +154,24 @@ public sealed class LabClusterTests : IDisposable
         );
     }
 
+    [Fact]
+    public void A_replica_that_is_being_added_is_not_reported_as_under_replicated()
+    {
+        PartitionDescription moving = new(0, 1, [1, 3, 2], [1, 2], null, null);
+        var moves = new Dictionary<Protocol.Primitives.TopicPartition, Reassignment>
+        {
+            [new("orders", 0)] = new([1, 3, 2], Adding: [3], Removing: [2]),
+        };
+        Assert.EndsWith(
+            "being reassigned: 1. All other replicas are in sync.",
+            ClusterProbe.Summarize([("orders", moving)], moves)
+        );
+        Assert.EndsWith(
+            "Under-replicated: orders-0.",
+            ClusterProbe.Summarize([("orders", moving with { InSyncReplicas = [1] })], moves)
+        );
+    }
+
     private sealed class StubProbe : ILabProbe
     {
         public Task<int> CountNodes(IReadOnlyList<string> addresses, CancellationToken cancellation) =>

@@ -5,6 +5,7 @@ using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Client.Settings;
 using Ottla.Network;
+using Ottla.Protocol.Primitives;
 
 namespace Ottla.Lab;
 
@@ -18,6 +19,8 @@ internal sealed class ClusterProbe(CliContext context, string? clientFile = null
     private const string TimeoutMs = "5000";
 
     private const int ExamplesMax = 5;
+
+    private static readonly TimeSpan _movesTimeout = TimeSpan.FromSeconds(1);
 
     public async Task<int> CountNodes(IReadOnlyList<string> addresses, CancellationToken cancellation)
     {
@@ -41,9 +44,13 @@ internal sealed class ClusterProbe(CliContext context, string? clientFile = null
             var described = await admin
                 .DescribeTopics([.. topics.Select(topic => topic.Name)], cancellation: context.Cancelled)
                 .ConfigureAwait(false);
-            return Summarize([
-                .. described.SelectMany(topic => topic.Partitions.Select(partition => (topic.Name, partition))),
-            ]);
+            var partitions = described
+                .SelectMany(topic => topic.Partitions.Select(partition => (topic.Name, partition)))
+                .ToList();
+            var hasGaps = partitions.Exists(entry =>
+                entry.partition.InSyncReplicas.Count < entry.partition.Replicas.Count
+            );
+            return Summarize(partitions, hasGaps ? await ListMoves(admin).ConfigureAwait(false) : null);
         }
         catch (Exception failure) when (IsUnavailable(failure))
         {
@@ -51,7 +58,10 @@ internal sealed class ClusterProbe(CliContext context, string? clientFile = null
         }
     }
 
-    internal static string Summarize(IReadOnlyList<(string Topic, PartitionDescription Partition)> partitions)
+    internal static string Summarize(
+        IReadOnlyList<(string Topic, PartitionDescription Partition)> partitions,
+        IReadOnlyDictionary<TopicPartition, Reassignment>? moves = null
+    )
     {
         if (partitions.Count == 0)
             return "There are no topics yet.";
@@ -62,11 +72,23 @@ internal sealed class ClusterProbe(CliContext context, string? clientFile = null
                     ? $"; without a leader: {byLeader.Count()}"
                     : $"; led by {byLeader.Key}: {byLeader.Count()}"
             );
+        if (moves is { Count: > 0 })
+            text.Append($"; being reassigned: {moves.Count}");
+
+        // A replica that a reassignment is adding is outside the ISR, but no copy is missing.
         var underReplicated = partitions
-            .Where(entry => entry.Partition.InSyncReplicas.Count < entry.Partition.Replicas.Count)
+            .Where(entry =>
+            {
+                var adding = moves?.GetValueOrDefault(new TopicPartition(entry.Topic, entry.Partition.Index))?.Adding
+                    ?? [];
+                return entry.Partition.Replicas.Except(entry.Partition.InSyncReplicas).Except(adding).Any();
+            })
             .ToList();
         if (underReplicated.Count == 0)
-            return text.Append(". All replicas are in sync.").ToString();
+            return text.Append(
+                    moves is { Count: > 0 } ? ". All other replicas are in sync." : ". All replicas are in sync."
+                )
+                .ToString();
         var examples = string.Join(
             ", ",
             underReplicated.Take(ExamplesMax).Select(entry => $"{entry.Topic}-{entry.Partition.Index}")
@@ -75,6 +97,22 @@ internal sealed class ClusterProbe(CliContext context, string? clientFile = null
         var omitted = underReplicated.Count - ExamplesMax;
         text.Append(omitted > 0 ? $" and {omitted} more." : ".");
         return text.ToString();
+    }
+
+    /// <summary>Returns null if the controller does not respond, as when the quorum is lost.</summary>
+    private async Task<IReadOnlyDictionary<TopicPartition, Reassignment>?> ListMoves(AdminClient admin)
+    {
+        try
+        {
+            return await admin
+                .ListReassignments(context.Cancelled)
+                .WaitAsync(_movesTimeout, context.Time)
+                .ConfigureAwait(false);
+        }
+        catch (Exception failure) when (IsUnavailable(failure))
+        {
+            return null;
+        }
     }
 
     private AdminClient Connect(IReadOnlyList<string> addresses)
