@@ -115,9 +115,11 @@ internal sealed class FilterParser(string text)
     /// </summary>
     private bool HasUnknownOperator(FilterField field, int start)
     {
-        // A bare name such as `key` may begin ordinary text, so only SQL's LIKE and IN (...) count.
+        // A bare name such as `key` may begin ordinary text, so only SQL's BETWEEN, LIKE and IN (...) count.
         if (field.Path.Length == 0)
         {
+            if (_scanner.IsWordAt(field.End, "between"))
+                return true;
             if (_scanner.IsWordAt(field.End, "like"))
                 return true;
             return _scanner.IsWordAt(field.End, "in")
