@@ -88,7 +88,7 @@ internal static class ConsoleApi
             .Post("/api/broker/unregister", api.ChangeHandler(ResponseJson.Default.BrokerRequest, broker.Unregister))
             .Post("/api/voters/add", api.ChangeHandler(ResponseJson.Default.VoterRequest, voters.Add))
             .Post("/api/voters/remove", api.ChangeHandler(ResponseJson.Default.VoterRequest, voters.Remove))
-            .Get("/api/live", Api.WithErrorHandling(new LiveFeed(cluster, quorum, events).Stream))
+            .Get("/api/live", Api.WithErrorHandling(new LiveFeed(cluster, quorum, events, addingReplicas).Stream))
             .Get("/api/lab", Api.QueryHandler(ResponseJson.Default.LabNodeRowArray, lab.List))
             .Post("/api/lab", api.ChangeHandler(ResponseJson.Default.LabRequest, lab.Run))
             .Get("/api/mirrors", Api.QueryHandler(ResponseJson.Default.MirrorsResponse, new MirrorsApi(cluster).List));
@@ -104,6 +104,7 @@ internal static class ConsoleApi
     {
         var reassignments = new ReassignmentsApi(cluster);
         var configs = new ConfigsApi(cluster);
+        var deletion = new RecordDeletionApi(cluster);
         routes
             .Get("/api/topics", Api.QueryHandler(ResponseJson.Default.TopicRowArray, topics.List))
             .Get(
@@ -120,7 +121,16 @@ internal static class ConsoleApi
                 "/api/topic/partitions",
                 api.ChangeHandler(ResponseJson.Default.GrowTopicRequest, topics.AddPartitions)
             )
-            .Post("/api/topic/purge", api.ChangeHandler(ResponseJson.Default.NameRequest, topics.Purge))
+            .Post("/api/topic/purge", api.ChangeHandler(ResponseJson.Default.NameRequest, deletion.Purge))
+            .Post(
+                "/api/topic/trim/preview",
+                Api.QueryWithBodyHandler(
+                    ResponseJson.Default.DeletionRequest,
+                    ResponseJson.Default.DeletionPlan,
+                    deletion.Preview
+                )
+            )
+            .Post("/api/topic/trim", api.ChangeHandler(ResponseJson.Default.DeletionPlan, deletion.Apply))
             .Post("/api/topic/delete", api.ChangeHandler(ResponseJson.Default.NameRequest, topics.Delete))
             .Post(
                 "/api/topic/elect",
@@ -143,12 +153,13 @@ internal static class ConsoleApi
                 api.ChangeHandler(ResponseJson.Default.NameRequest, reassignments.CancelReassignment)
             )
             .Get("/api/configs", Api.QueryHandler(ResponseJson.Default.ConfigRowArray, configs.Describe))
+            .Get("/api/config/value", Api.QueryHandler(ResponseJson.Default.ConfigValueResponse, ConfigsApi.Interpret))
             .Post("/api/configs", api.ChangeHandler(ResponseJson.Default.ConfigRequest, configs.Alter));
     }
 
     private static void AddGroups(ApiRouteTable routes, Api api, GroupsApi groups, QueuesApi queues) =>
         routes
-            .Get("/api/groups", Api.QueryHandler(ResponseJson.Default.GroupRowArray, groups.List))
+            .Get("/api/groups", Api.QueryHandler(ResponseJson.Default.GroupsResponse, groups.List))
             .Get("/api/group", Api.QueryHandler(ResponseJson.Default.GroupResponse, groups.Describe))
             .Get("/api/group/queue", Api.QueryHandler(ResponseJson.Default.QueueResponse, queues.Describe))
             .Post("/api/group/redrive", api.ChangeHandler(ResponseJson.Default.RedriveRequest, queues.Redrive))
@@ -171,7 +182,7 @@ internal static class ConsoleApi
                 "/api/transactions/hanging",
                 Api.QueryHandler(ResponseJson.Default.HangingResponse, transactions.FindHanging)
             )
-            .Post("/api/transaction/abort", api.ChangeHandler(ResponseJson.Default.NameRequest, transactions.Abort))
+            .Post("/api/transaction/abort", api.ChangeHandler(ResponseJson.Default.AbortRequest, transactions.Abort))
             .Post(
                 "/api/transactions/hanging/abort",
                 api.ChangeHandler(ResponseJson.Default.AbortHangingRequest, transactions.AbortHanging)

@@ -76,6 +76,14 @@ public sealed class ConsoleApiTests : IClassFixture<SharedNode>, IAsyncDisposabl
         Assert.Contains("\"name\":\"_schemas\",\"internal\":true", await Get("topics"));
     }
 
+    [Fact]
+    public async Task An_invalid_number_is_refused_without_the_name_of_a_type()
+    {
+        var refusal = await Post("topic/partitions", new { name = "any", partitions = 1.5 });
+        Assert.Contains("invalid value at $.partitions", refusal);
+        Assert.DoesNotContain("Ottla.", refusal);
+    }
+
     public async ValueTask DisposeAsync()
     {
         _http.Dispose();

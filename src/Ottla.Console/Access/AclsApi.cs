@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using Microsoft.AspNetCore.Http;
 using Ottla.Client.Admin;
 using Ottla.Console.Clusters;
@@ -59,12 +61,26 @@ internal sealed class AclsApi(ConsoleCluster cluster)
         var (type, name) = (parts[0], parts[1]);
         if (type != "User" && type.Equals("User", StringComparison.OrdinalIgnoreCase))
             return $"Write the principal as User:{name}.";
+        if (type is not ("User" or "Group"))
+            return $"No client has the principal type {type}. Write User:{name}, or Group:{name} for a token's group.";
+        if (!IsHostPattern(acl.Host))
+            return "The host must be an IP address such as 127.0.0.1, or * for all. Names and patterns never match.";
         if (name != "*" && name.EndsWith('*'))
             return "Principals have no patterns. Name one user, or all users with User:*.";
         var isWildcard = acl is { Name: "*", Pattern: nameof(AclPatternType.Literal) };
         if (isWildcard || !acl.Name.Contains('*', StringComparison.Ordinal))
             return null;
         return "Only the literal name * is a wildcard. To match the beginning of names, enter it without * and select Prefixed.";
+    }
+
+    /// <summary>Brokers match no client to a name, or to an IPv4 address in a short form such as 127.1.</summary>
+    private static bool IsHostPattern(string host)
+    {
+        var parts = host.Split('/');
+        if (!IPAddress.TryParse(parts[0], out var address))
+            return host == "*";
+        var isCanonical = address.AddressFamily == AddressFamily.InterNetworkV6 || address.ToString() == parts[0];
+        return isCanonical && (parts.Length == 1 || IPNetwork.TryParse(host, out _));
     }
 
     private static string FormatAcl(AclRow acl) =>

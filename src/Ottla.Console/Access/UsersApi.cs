@@ -30,10 +30,18 @@ internal sealed class UsersApi(ConsoleCluster cluster)
             throw new RefusedException("The mechanism must be SCRAM-SHA-256 or SCRAM-SHA-512.");
         if (request.Password.Length == 0)
             throw new RefusedException("The password is empty.");
-        await cluster
-            .Admin.Scram.Alter(request.Name, [(mechanism, Iterations, request.Password)], [], cancellation)
-            .ConfigureAwait(false);
-        return $"Saved the {request.Mechanism} credential of user {request.Name}.";
+        var existing = await cluster.Admin.Scram.Describe(request.Name, cancellation).ConfigureAwait(false);
+
+        // The old password would still work with any mechanism that is left out. Kafka takes one for each request.
+        var mechanisms = existing.Select(credential => credential.Mechanism).Union([mechanism]).ToList();
+        foreach (var changed in mechanisms)
+        {
+            await cluster
+                .Admin.Scram.Alter(request.Name, [(changed, Iterations, request.Password)], [], cancellation)
+                .ConfigureAwait(false);
+        }
+
+        return $"Saved the {string.Join(" and ", mechanisms.Select(NameOf))} password of user {request.Name}.";
     }
 
     public async Task<string> Delete(NameRequest user, CancellationToken cancellation)

@@ -12,6 +12,7 @@ using Ottla.Diagnosis.Gathering;
 using Ottla.Diagnosis.Snapshots;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
+using Ottla.RecordSets.Reading;
 using Ottla.Runtime;
 using Ottla.Runtime.Platform;
 
@@ -120,6 +121,20 @@ internal sealed partial class ConsoleCluster(ConsoleOptions options, ILogger log
                 AutoOffsetReset = AutoOffsetReset.Earliest,
                 ShowsAborted = showsAborted,
                 OnUnreadableBatch = onUnreadableBatch,
+                FetchMaxBytes = SearchFetchMaxBytes,
+            },
+            options.Platform
+        );
+
+    /// <summary>Creates a consumer for a <see cref="RecordScan"/>, which fails instead of skipping records.</summary>
+    public Consumer CreateScanConsumer(IsolationLevel isolation, bool showsAborted, Func<int, bool> admitsResponse) =>
+        new(
+            BuildClientOptions(options) with
+            {
+                AdmitsAnswer = admitsResponse,
+            },
+            RecordScan.OptionsFor(isolation, showsAborted) with
+            {
                 FetchMaxBytes = SearchFetchMaxBytes,
             },
             options.Platform

@@ -1,6 +1,4 @@
-using Microsoft.AspNetCore.Http;
 using Ottla.Client;
-using Ottla.Client.Admin;
 using Ottla.Console.Clusters;
 using Ottla.Console.Http;
 using Ottla.Protocol.Primitives;
@@ -12,33 +10,46 @@ namespace Ottla.Console.Groups;
 /// `earliest`, `latest`, `time` (ms since 1970) or `offset`; the last two need <paramref name="Value"/>.
 /// </param>
 /// <param name="Partition">Null for all partitions of the topic.</param>
-internal sealed record ResetRequest(string Id, string? Topic, string To, long? Value, int? Partition);
+/// <param name="Shown">The rows that the user has confirmed. They are applied as they are, or not at all.</param>
+internal sealed record ResetRequest(
+    string Id,
+    string? Topic,
+    string To,
+    long? Value,
+    int? Partition,
+    ResetRow[]? Shown = null
+);
 
-internal sealed record ResetRow(string Topic, int Partition, long? From, long To);
+/// <param name="Note">Why the new offset is not the requested one, or null.</param>
+internal sealed record ResetRow(string Topic, int Partition, long? From, long To, string? Note = null);
 
-/// <summary>Resets a group's offsets. A target outside the log is clamped to its start or end.</summary>
+/// <summary>Resets a group's offsets. The preview moves a target outside the log to its start or end.</summary>
 /// <remarks>
 /// A reset of a topic covers all its partitions, also those without an offset. If one of them cannot be read, nothing
 /// is changed.
 /// </remarks>
 internal sealed class GroupResetApi(ConsoleCluster cluster)
 {
+    private const string Advice = "Retry, or choose a topic and a partition to reset.";
+
     private readonly GroupLookup _groupLookup = new(cluster);
 
     public async Task<ResetRow[]> Preview(ResetRequest request, CancellationToken cancellation)
     {
-        var group = await _groupLookup.Find(request.Id, cancellation).ConfigureAwait(false);
+        var group = await FindOrEmpty(request.Id, cancellation).ConfigureAwait(false);
         return await PlanReset(request, group, cancellation).ConfigureAwait(false);
     }
 
     private async Task<ResetRow[]> PlanReset(ResetRequest request, GroupSnapshot group, CancellationToken cancellation)
     {
-        var isSinglePartition = request is { Topic: not null, Partition: not null };
-        if (group.Problem is { } problem && !isSinglePartition)
-            throw Unavailable(problem);
+        ThrowIfPositionsAreUnknown(request, group);
         var partitions = await SelectPartitions(request, group, cancellation).ConfigureAwait(false);
+        if (partitions.Count == 0)
+            throw new RefusedException(
+                $"No partition matches. Choose an existing topic and partition for group {request.Id}."
+            );
 
-        var targets = new ResetTargets((listed, timestamp) => ListOffsets(listed, timestamp, cancellation));
+        var targets = CompleteOffsetReader.Create(cluster, Advice, cancellation);
         var finding = request.To switch
         {
             "earliest" => targets.Earliest(partitions),
@@ -52,15 +63,16 @@ internal sealed class GroupResetApi(ConsoleCluster cluster)
 
         ResetRow RowOf(TopicPartition partition)
         {
-            long? currentOffset = group.Positions.TryGetValue(partition, out var position) ? position.Offset : null;
-            return new ResetRow(partition.Topic, partition.Partition, currentOffset, offsets[partition].Value);
+            var offset = offsets[partition].Value;
+            var note = request.To == "offset" ? ExplainClamping(partition, RequiredValue(request), offset) : null;
+            return new ResetRow(partition.Topic, partition.Partition, CommittedOffset(group, partition), offset, note);
         }
     }
 
     /// <summary>Resets the offsets and returns the number of partitions.</summary>
     public async Task<int> Apply(ResetRequest request, CancellationToken cancellation)
     {
-        var group = await _groupLookup.Find(request.Id, cancellation).ConfigureAwait(false);
+        var group = await FindOrEmpty(request.Id, cancellation).ConfigureAwait(false);
         if (group.Members.Length > 0)
         {
             var members = string.Join(", ", group.Members.Take(5).Select(member => $"{member.Client} ({member.Host})"));
@@ -69,12 +81,68 @@ internal sealed class GroupResetApi(ConsoleCluster cluster)
             );
         }
 
-        var rows = await PlanReset(request, group, cancellation).ConfigureAwait(false);
-        if (rows.Length == 0)
-            throw new RefusedException($"Group {request.Id} has no matching offsets to reset.");
-        var offsets = rows.ToDictionary(row => new TopicPartition(row.Topic, row.Partition), row => new Offset(row.To));
+        ThrowIfPositionsAreUnknown(request, group);
+        var rows = request.Shown ?? await PlanReset(request, group, cancellation).ConfigureAwait(false);
+        if (request.Shown is null && Array.Find(rows, row => row.Note is not null) is { } clamped)
+            throw RefusedException.Conflict($"{clamped.Note} Nothing was changed.");
+        var offsets = await Verify(rows, group, cancellation).ConfigureAwait(false);
         await _groupLookup.AlterOffsets(request.Id, group, offsets, cancellation).ConfigureAwait(false);
-        return rows.Length;
+        return offsets.Count;
+    }
+
+    /// <summary>Returns the new offsets, if the group has not committed since and the logs still have them.</summary>
+    private async Task<Dictionary<TopicPartition, Offset>> Verify(
+        ResetRow[] rows,
+        GroupSnapshot group,
+        CancellationToken cancellation
+    )
+    {
+        if (rows.Length == 0)
+            throw new RefusedException("The reset has no partitions.");
+        var wanted = new Dictionary<TopicPartition, long>();
+        foreach (var row in rows)
+        {
+            var partition = new TopicPartition(row.Topic, row.Partition);
+            if (CommittedOffset(group, partition) != row.From)
+                throw RefusedException.Conflict(
+                    $"The group's offset in {partition} has changed since it was shown, so nothing was reset. "
+                        + "A consumer that assigns its partitions itself may still be committing. Stop it first."
+                );
+            wanted[partition] = row.To;
+        }
+
+        var nearest = await CompleteOffsetReader
+            .Create(cluster, Advice, cancellation)
+            .Nearest(wanted)
+            .ConfigureAwait(false);
+        foreach (var (partition, offset) in wanted)
+        {
+            if (ExplainClamping(partition, offset, nearest[partition].Value) is { } note)
+                throw RefusedException.Conflict($"{note} Nothing was changed.");
+        }
+
+        return wanted.ToDictionary(entry => entry.Key, entry => new Offset(entry.Value));
+    }
+
+    /// <summary>A group that has never committed does not exist yet. Its first offsets create it.</summary>
+    private async Task<GroupSnapshot> FindOrEmpty(string id, CancellationToken cancellation)
+    {
+        try
+        {
+            return await _groupLookup.Find(id, cancellation).ConfigureAwait(false);
+        }
+        catch (BrokerException missing) when (missing.Code == ErrorCode.GroupIdNotFound)
+        {
+            return new GroupSnapshot(
+                "consumer",
+                "Dead",
+                Assignor: "",
+                Coordinator: null,
+                Members: [],
+                new Dictionary<TopicPartition, GroupPosition>(),
+                new Dictionary<TopicPartition, string>()
+            );
+        }
     }
 
     /// <summary>Returns the partitions in order. The group need not have consumed a topic that is named.</summary>
@@ -103,30 +171,22 @@ internal sealed class GroupResetApi(ConsoleCluster cluster)
         ];
     }
 
-    /// <exception cref="RefusedException">A partition has no leader that responds.</exception>
-    private async Task<IReadOnlyDictionary<TopicPartition, Offset>> ListOffsets(
-        IReadOnlyCollection<TopicPartition> partitions,
-        long timestamp,
-        CancellationToken cancellation
-    )
+    private static void ThrowIfPositionsAreUnknown(ResetRequest request, GroupSnapshot group)
     {
-        var timestamps = partitions.ToDictionary(partition => partition, _ => timestamp);
-        var found = await cluster
-            .Admin.ListAvailableOffsets(timestamps, cancellation: cancellation)
-            .ConfigureAwait(false);
-        var errors = new PartitionErrors();
-        foreach (var (partition, result) in found)
-            errors.Add(partition, result.Error);
-        if (!errors.IsEmpty)
-            throw Unavailable($"Cannot list the offsets of {errors}.");
-        return found.ToDictionary(entry => entry.Key, entry => entry.Value.Offset);
+        var isSinglePartition = request is { Topic: not null, Partition: not null };
+        if (group.Problem is { } problem && !isSinglePartition)
+            throw CompleteOffsetReader.Unavailable(problem, Advice);
     }
 
-    private static RefusedException Unavailable(string problem) =>
-        new(
-            $"{problem} Nothing was changed. Retry, or choose a topic and a partition to reset.",
-            StatusCodes.Status503ServiceUnavailable
-        );
+    private static long? CommittedOffset(GroupSnapshot group, TopicPartition partition) =>
+        group.Positions.TryGetValue(partition, out var position) ? position.Offset : null;
+
+    private static string? ExplainClamping(TopicPartition partition, long wanted, long nearest)
+    {
+        if (wanted == nearest)
+            return null;
+        return $"{partition} {(wanted < nearest ? "starts" : "ends")} at offset {nearest}, so it has no offset {wanted}.";
+    }
 
     private static long RequiredValue(ResetRequest request) =>
         request.Value ?? throw new RefusedException($"A reset to {request.To} needs a value.");

@@ -17,6 +17,9 @@ internal sealed record GroupStatus(OldestRecord? Oldest, MemberEventRow[] Events
 {
     private const int EventsMax = 20;
 
+    /// <summary>Whether offsets were committed recently, and not by a member that has just left.</summary>
+    public bool CommitsWithoutMembers { get; private init; }
+
     public static GroupStatus Of(string id, DiagnosisResult? result)
     {
         if (result?.Snapshot is not { } cluster || !cluster.Groups.TryGetValue(id, out var group))
@@ -41,6 +44,12 @@ internal sealed record GroupStatus(OldestRecord? Oldest, MemberEventRow[] Events
             .Members.SelectMany(member => member.Assignment)
             .Select(partition => partition.Topic)
             .Distinct();
-        return new GroupStatus(oldest, [.. events], [.. assigned.Where(cluster.Metadata.Topics.ContainsKey)]);
+        var lastEventAgoMs = group.MembershipEvents is [.., var last] ? last.AgoMs : long.MaxValue;
+        var recentMs = Math.Min(PartitionLag.LateMsMin, lastEventAgoMs);
+        var hasRecentCommit = group.Activity?.Offsets.Any(offset => offset.CommittedAgoMs < recentMs) == true;
+        return new GroupStatus(oldest, [.. events], [.. assigned.Where(cluster.Metadata.Topics.ContainsKey)])
+        {
+            CommitsWithoutMembers = hasRecentCommit && !group.HasMembers,
+        };
     }
 }

@@ -21,6 +21,9 @@ internal sealed record GroupRow(string Id, string State, string Type, long? Lag,
     public int UncommittedPartitions { get; init; }
 }
 
+/// <param name="Problem">Why groups may be missing, or null.</param>
+internal sealed record GroupsResponse(GroupRow[] Groups, string? Problem);
+
 internal sealed record MemberRow(string Id, string? Instance, string Client, string Host, string[] Partitions);
 
 /// <param name="Committed">Null if the group has no committed offset.</param>
@@ -38,7 +41,8 @@ internal sealed record GroupResponse(
     LagRow[] Partitions,
     OldestRecord? Oldest,
     MemberEventRow[] Events,
-    string? Problem
+    string? Problem,
+    bool CommitsWithoutMembers
 );
 
 /// <summary>A request to delete a group's committed offset for one partition.</summary>
@@ -62,7 +66,7 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogReader backl
     private readonly GroupLookup _groupLookup = new(cluster, backlogs);
 
     /// <summary>All groups, or with `topic=` those that read it.</summary>
-    public async Task<GroupRow[]> List(HttpRequest request, CancellationToken cancellation)
+    public async Task<GroupsResponse> List(HttpRequest request, CancellationToken cancellation)
     {
         var list = await cluster.Admin.Groups.ListWithCoverage([], [], cancellation).ConfigureAwait(false);
         // The page would otherwise say that there are no groups.
@@ -75,8 +79,9 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogReader backl
                 cancellation
             )
             .ConfigureAwait(false);
+        var problem = list.IsPartial ? list.Warning : null;
         if (rows.Length > GroupsWithLagMax)
-            return [.. rows.Select(row => row.Row)];
+            return new GroupsResponse([.. rows.Select(row => row.Row)], problem);
         var rowsWithMembers = new List<GroupRow>(rows.Length);
         foreach (var chunk in rows.Chunk(ConcurrentRequestsMax))
         {
@@ -88,7 +93,7 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogReader backl
             rowsWithMembers.AddRange(await Task.WhenAll(counting).ConfigureAwait(false));
         }
 
-        return [.. rowsWithMembers];
+        return new GroupsResponse([.. rowsWithMembers], problem);
     }
 
     /// <summary>The lag of all groups together; null if that of any group is unknown.</summary>
@@ -131,7 +136,8 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogReader backl
             rows,
             status.Oldest,
             status.Events,
-            group.Problem
+            group.Problem,
+            status.CommitsWithoutMembers
         );
     }
 

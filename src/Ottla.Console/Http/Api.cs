@@ -18,6 +18,9 @@ internal sealed class RefusedException(string message, int status = StatusCodes.
 
     /// <summary>Whether the change may have been applied nevertheless.</summary>
     public bool IsOutcomeUnknown { get; init; }
+
+    /// <summary>Refuses a change that would do something other than what the user has seen and confirmed.</summary>
+    public static RefusedException Conflict(string message) => new(message, StatusCodes.Status409Conflict);
 }
 
 /// <summary>
@@ -127,7 +130,7 @@ internal sealed partial class Api(bool isReadOnly, Action onChanged, ConsoleAudi
             RecordSetException invalid => (StatusCodes.Status400BadRequest, invalid.Message),
             JsonException unreadable => (
                 StatusCodes.Status400BadRequest,
-                $"The request body is invalid: {unreadable.Message}"
+                $"The request has an invalid value at {unreadable.Path ?? "$"}. A number may be too large or not whole."
             ),
             BrokerException failed when failed.Code.IsDenial() => (
                 StatusCodes.Status403Forbidden,
@@ -214,6 +217,8 @@ internal sealed partial class Api(bool isReadOnly, Action onChanged, ConsoleAudi
         var text = failed.Message.Contains(name, StringComparison.Ordinal)
             ? failed.Message
             : $"{failed.Message} ({name})";
+        if (text == name)
+            text = $"The cluster has not accepted the request ({name})";
         return LastKafkaRequest.Text is { } lastRequest ? $"{text.TrimEnd('.')}. Last request: {lastRequest}." : text;
     }
 

@@ -18,7 +18,11 @@ internal sealed record LivePartition(
     IReadOnlyList<int> Replicas,
     IReadOnlyList<int> Isr,
     long? End
-);
+)
+{
+    /// <summary>The replicas that a reassignment is adding, which are outside the ISR without being at fault.</summary>
+    public int[] Adding { get; init; } = [];
+}
 
 /// <param name="Lag">Its lag in the shown partitions, or null while one of their leaders does not respond.</param>
 internal sealed record LiveGroup(string Id, string State, long? Lag);
@@ -48,7 +52,12 @@ internal sealed record LiveResponse(
 /// All viewers share one sampler, which reads the metadata, end offsets and group offsets once a second and stops when
 /// the last viewer leaves. A lock guards the viewers and the sampler's state.
 /// </remarks>
-internal sealed class LiveFeed(ConsoleCluster cluster, QuorumOutageMonitor outageMonitor, ClusterEventDetector events)
+internal sealed class LiveFeed(
+    ConsoleCluster cluster,
+    QuorumOutageMonitor outageMonitor,
+    ClusterEventDetector events,
+    AddingReplicaReader addingReplicas
+)
 {
     private const int PartitionsMax = 200;
     private const int GroupsMax = 20;
@@ -202,9 +211,11 @@ internal sealed class LiveFeed(ConsoleCluster cluster, QuorumOutageMonitor outag
                 .ConfigureAwait(false);
             var controller = await FindActiveController(metadata).ConfigureAwait(false);
 
+            var adding = await addingReplicas.Read(metadata, CancellationToken.None).ConfigureAwait(false);
+
             LivePartition[] partitions =
             [
-                .. shown.Select(entry => BuildPartitionRow(entry.Id, entry.State, endOffsets)),
+                .. shown.Select(entry => BuildPartitionRow(entry.Id, entry.State, endOffsets, adding)),
             ];
             HashSet<TopicPartition> shownPartitions = [.. shown.Select(entry => entry.Id)];
             LiveGroup[] groups = [.. BuildGroupRows(groupPositions ?? [], shownPartitions, endOffsets)];
@@ -281,11 +292,15 @@ internal sealed class LiveFeed(ConsoleCluster cluster, QuorumOutageMonitor outag
     private static LivePartition BuildPartitionRow(
         TopicPartition id,
         PartitionMetadata state,
-        Dictionary<TopicPartition, Offset> endOffsets
+        Dictionary<TopicPartition, Offset> endOffsets,
+        AddingReplicas adding
     )
     {
         long? endOffset = endOffsets.TryGetValue(id, out var end) ? end.Value : null;
-        return new LivePartition(id.Topic, state.Index, state.Leader, state.Replicas, state.InSyncReplicas, endOffset);
+        return new LivePartition(id.Topic, state.Index, state.Leader, state.Replicas, state.InSyncReplicas, endOffset)
+        {
+            Adding = [.. state.Replicas.Except(state.InSyncReplicas).Except(adding.BrokersOutOfSync(id.Topic, state))],
+        };
     }
 
     private static IEnumerable<LiveGroup> BuildGroupRows(

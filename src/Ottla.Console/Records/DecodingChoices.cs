@@ -12,6 +12,10 @@ internal static class DecodingChoices
     public static FieldFormats ReadFormats(HttpRequest request) =>
         new(FieldFormats.Parse(request.Query["keyFormat"]), FieldFormats.Parse(request.Query["valueFormat"]));
 
+    /// <summary>Whether the user has chosen a format or a schema for the keys or the values.</summary>
+    public static bool HasAny(HttpRequest request, IFormCollection form) =>
+        ReadFormats(request) != default || !string.IsNullOrWhiteSpace($"{form["schema"]}{form["keySchema"]}");
+
     /// <summary>
     /// Creates a decoder from the form fields `schema` and `message` (a Protobuf message name) for values, and
     /// `keySchema` and `keyMessage` for keys. If only `keyMessage` is given for keys, it names a message in the value's

@@ -14,10 +14,17 @@ internal sealed record FieldText(string? Text, string? Hex, int Size)
     /// <summary>The bytes in a preview. The user can download the whole field.</summary>
     public const int PreviewBytesMax = 4096;
 
+    /// <summary>The size in the log, if the preview and <see cref="Size"/> are those of the decoded field.</summary>
+    public int? StoredSize { get; init; }
+
     private static readonly UTF8Encoding StrictUtf8 = new(
         encoderShouldEmitUTF8Identifier: false,
         throwOnInvalidBytes: true
     );
+
+    /// <summary>Returns the preview of a key or value that may have been decoded.</summary>
+    public static FieldText? Of(ReadOnlyMemory<byte>? shown, ReadOnlyMemory<byte>? stored) =>
+        Of(shown) is { } preview ? preview with { StoredSize = shown.Equals(stored) ? null : stored?.Length } : null;
 
     /// <summary>
     /// Returns the preview of a key or value, or null for null. A binary preview has a quarter of the bytes.
@@ -110,6 +117,8 @@ internal sealed record RecordLine
     public static RecordLine Of(DecodedRecord decoded, long sortTime) =>
         Of(decoded.ForDisplay) with
         {
+            Key = FieldText.Of(decoded.ForDisplay.Key, decoded.Stored.Key),
+            Value = FieldText.Of(decoded.ForDisplay.Value, decoded.Stored.Value),
             IsUnfit = decoded.HasValueSchemaMismatch ? true : null,
             IsKeyUnfit = decoded.HasKeySchemaMismatch ? true : null,
             IsDecoded = ReferenceEquals(decoded.ForDisplay, decoded.Stored) ? null : true,
@@ -123,8 +132,6 @@ internal sealed record RecordLine
             Partition = record.Partition,
             Offset = record.Offset.Value,
             Time = record.TimestampMs,
-            Key = FieldText.Of(record.Key),
-            Value = FieldText.Of(record.Value),
             Transaction = RecordExportWriter.TransactionMarkName(record.Transaction),
             Headers =
                 record.Headers.Length == 0

@@ -4,13 +4,12 @@ using Ottla.Protocol.Primitives;
 using Ottla.RecordSets.Decoding;
 using Ottla.RecordSets.Filters;
 using Ottla.RecordSets.Reading;
-using Ottla.Runtime.Text;
 
 namespace Ottla.Console.Records;
 
 /// <summary>
 /// One record search of the web console. It consumes an offset range from each partition, and streams the records that
-/// match the filter to the browser's page or into an export file, together with progress reports.
+/// match the filter to the browser's page, together with progress reports.
 /// </summary>
 /// <remarks>
 /// <para>
@@ -48,9 +47,6 @@ internal sealed class RecordSearch(
 
     /// <summary>After this long without progress, the report names the unfinished partitions.</summary>
     private static readonly TimeSpan _stallThreshold = TimeSpan.FromSeconds(3);
-
-    /// <summary>After this long without progress, an export fails. It allows for the failover of a leader.</summary>
-    private static readonly TimeSpan _exportStallTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>The number of offsets to scan, for the progress reports. Null while following new records.</summary>
     private long? _totalOffsets = range.Partitions.Values.Sum(partitionRange =>
@@ -154,9 +150,6 @@ internal sealed class RecordSearch(
     /// scans growing windows of offsets, starting at the end. For example, with a limit of 50 it scans the last 50
     /// offsets of each partition, then the 200 before them, then 800, until it has enough matches.
     /// </summary>
-    /// <remarks>
-    /// An export may get more than the limit, because its complete records are too large to buffer until a window ends.
-    /// </remarks>
     public async Task FindNewest(int limit, CancellationToken cancellation)
     {
         var newest = new NewestMatches(limit);
@@ -208,12 +201,8 @@ internal sealed class RecordSearch(
 
             newest.Add(key);
 
-            // The page gets only the window's newest matches, once the window ends. An export gets each match at once.
-            if (writer.IsForDisplay)
-                EnqueueBounded(pageLines, RecordLine.Of(match, key.Time), key, limit);
-            else
-                await writer.Write(match).ConfigureAwait(false);
-
+            // The page gets only the window's newest matches, once the window ends.
+            EnqueueBounded(pageLines, RecordLine.Of(match, key.Time), key, limit);
             return ScanStep.Continue;
         }
     }
@@ -290,11 +279,6 @@ internal sealed class RecordSearch(
             if (time.GetElapsedTime(_lastReportAt) < _progressInterval)
                 continue;
             var stalledFor = isLive ? TimeSpan.Zero : reader.StalledFor;
-            if (!writer.IsForDisplay && remaining.Count > 0 && stalledFor > _exportStallTimeout)
-                throw SearchResultWriter.IncompleteExport(
-                    $"No Fetch response for {NameList.Of(remaining.Keys)}.",
-                    "search and export one partition at a time"
-                );
             await ReportProgress(stalled: stalledFor > _stallThreshold ? [.. remaining.Keys] : [])
                 .ConfigureAwait(false);
         }
@@ -312,13 +296,7 @@ internal sealed class RecordSearch(
     private async ValueTask<DecodedRecord?> DecodeIfMatching(ConsumedRecord record, CancellationToken cancellation)
     {
         var decoded = await decoder.Decode(record, cancellation).ConfigureAwait(false);
-        if (filter.Matches(decoded.ForDisplay))
-            return decoded;
-
-        // The record might have matched if it had been decoded.
-        if (!writer.IsForDisplay && decoder.RegistryProblem is { } problem)
-            throw SearchResultWriter.IncompleteExport(problem, "export without a filter");
-        return null;
+        return filter.Matches(decoded.ForDisplay) ? decoded : null;
     }
 
     private Task ReportProgress(bool isDone = false, IReadOnlyCollection<TopicPartition>? stalled = null)

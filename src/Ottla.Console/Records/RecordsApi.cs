@@ -10,6 +10,7 @@ using Ottla.Console.Subjects;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
 using Ottla.RecordSets.Decoding;
+using Ottla.RecordSets.Erasing;
 using Ottla.RecordSets.Filters;
 using Ottla.Schemas.KafkaFormats;
 using Ottla.Schemas.Remote;
@@ -30,6 +31,8 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
     private const int DownloadTimeoutMs = 5_000;
     private const int ProduceRecordsMax = 1_000;
 
+    private readonly TombstonePlacer _tombstones = new(cluster, limits);
+
     /// <summary>Counts across requests, so that records which are produced one at a time are spread too.</summary>
     private uint _keylessRecordCount;
 
@@ -39,7 +42,7 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
     /// - `from`: `earliest`; `latest` for the newest records; `end` to follow new records, optionally since the time in
     /// `value`; or `offset` or `time` to start at `value`.
     /// - `committed`: `1` for read_committed, or `marked` to also show aborted records and transaction markers.
-    /// - `as`: `json` or `csv` for an export.
+    /// - `as`: `json` or `csv` for an export, which has all matches and ignores `limit`.
     /// - `keyFormat` and `valueFormat`: see <see cref="FieldFormats"/>.
     /// A form body may add schemas for <see cref="RecordDecoder"/>, and a `cursor` with the offsets at which a page of
     /// results starts (empty for the first page).
@@ -64,14 +67,26 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
 
         // Only a limited number of searches may buffer large fetch responses at the same time.
         using var memoryGuard = new SearchMemoryGuard(limits.LargeSearches, context.User.Identity?.Name);
-        var writer = SearchResultWriter.For(context, request.RequiredQueryText("topic"));
-        // A search for display skips an unreadable batch and shows a warning. An export file has no place for a
-        // warning, so the export fails instead.
+        if (SearchExport.IsRequested(request))
+        {
+            var export = new SearchExport(cluster, context, memoryGuard)
+            {
+                Filter = filter,
+                Decoder = decoder,
+                HasChosenDecoding = DecodingChoices.HasAny(request, form),
+                Registry = new RegistryLookup(_ => Task.FromResult(schemaRegistry.RequiredClient)),
+            };
+            await export.Run(range, isolation, showsAborted: committedMode == "marked").ConfigureAwait(false);
+            return;
+        }
+
+        context.Response.ContentType = "application/x-ndjson; charset=utf-8";
+        var writer = new SearchResultWriter(context);
         await using var consumer = cluster.CreateConsumer(
             isolation,
             showsAborted: committedMode == "marked",
             memoryGuard.TryAdmitResponse,
-            onUnreadableBatch: writer.IsForDisplay ? batch => decoder.BatchProblem = batch.Message : null
+            onUnreadableBatch: batch => decoder.BatchProblem = batch.Message
         );
         var search = new RecordSearch(consumer, memoryGuard, writer, filter, decoder, range, cluster.Time);
         try
@@ -81,13 +96,12 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
                 "end" => search.Follow(cancellation),
                 "latest" => search.FindNewest(limit, cancellation),
                 // Paging needs the records in time order across partitions. Without it, the fetch order is enough.
-                _ when range.Cursor is not null && writer.IsForDisplay => search.FindOldest(limit, cancellation),
+                _ when range.Cursor is not null => search.FindOldest(limit, cancellation),
                 _ => search.FindFirst(limit, cancellation),
             };
             await searching.ConfigureAwait(false);
         }
-        catch (Exception fault)
-            when (writer.IsForDisplay && context.Response.HasStarted && Api.ToHttpError(fault) is not null)
+        catch (Exception fault) when (context.Response.HasStarted && Api.ToHttpError(fault) is not null)
         {
             // The HTTP status has already been sent, so the error becomes the last line of the response.
             await writer
@@ -193,14 +207,26 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
                 header.Key,
                 EncodeUtf8(header.Value)
             ));
-            records.Add(
-                new ProducerRecord(request.Topic)
-                {
-                    Partition = chosenPartition,
-                    Key = encodeKey(record.Key, index),
-                    Value = encodeValue(record.Value, index),
-                    Headers = [.. headers],
-                }
+            var encoded = new ProducerRecord(request.Topic)
+            {
+                Partition = chosenPartition,
+                Key = encodeKey(record.Key, index),
+                Value = encodeValue(record.Value, index),
+                Headers = [.. headers],
+            };
+            if (record is not { Key: { } key, Value: null } || chosenPartition is not null)
+            {
+                records.Add(encoded);
+                continue;
+            }
+
+            // A key with a schema may have been stored with any of its versions.
+            var exactKey = string.IsNullOrEmpty(request.KeySubject)
+                ? ExactKey.OfBytes(encoded.Key!.Value.ToArray())
+                : ExactKey.OfText(key);
+            var decoder = DecodingChoices.CreateDecoder(FormCollection.Empty, schemaRegistry.Client);
+            records.AddRange(
+                await _tombstones.Place(encoded, exactKey, described[0], decoder, cancellation).ConfigureAwait(false)
             );
         }
 

@@ -5,6 +5,9 @@ namespace Ottla.Console.Records;
 /// <summary>Bounds the memory of searches and downloads, for all users of a console together.</summary>
 internal sealed class SearchLimits
 {
+    /// <summary>After this long without progress, a scan fails. It allows for the failover of a leader.</summary>
+    public static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(20);
+
     public ConcurrencyLimit Searches { get; } =
         new(64, "The console is at its limit of 64 concurrent searches. Stop one, or retry in a moment.");
 

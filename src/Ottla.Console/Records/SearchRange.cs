@@ -96,7 +96,7 @@ internal sealed record SearchRange(
         var partitionsByLeader = selected
             .Where(partition => partition.Leader >= 0)
             .ToLookup(partition => partition.Leader, partition => new TopicPartition(topic, partition.Index));
-        var isExport = SearchResultWriter.IsExport(request);
+        var isExport = SearchExport.IsRequested(request);
         var resumesLiveSearch = from == "end" && offsetOrTimestamp > 0;
         var isByTime = from == "time" || resumesLiveSearch;
         var startsTask = ListOffsets(ListOffsetsTimestamp.Earliest);
@@ -123,7 +123,7 @@ internal sealed record SearchRange(
         var unavailable = selected.Where(partition => !ranges.ContainsKey(new TopicPartition(topic, partition.Index)));
         var unavailableReason = DescribeUnavailable(unavailable);
         if (isExport && unavailableReason is not null)
-            throw SearchResultWriter.IncompleteExport(unavailableReason, "search and export one partition at a time");
+            throw SearchExport.Incomplete(unavailableReason, "search and export one partition at a time");
         return new SearchRange(ranges, unavailableReason);
 
         Task<Dictionary<TopicPartition, Offset>> ListOffsets(long timestamp) =>

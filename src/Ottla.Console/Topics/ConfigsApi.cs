@@ -27,8 +27,12 @@ internal sealed record ConfigRow(
 
 /// <param name="Kind">`topic`, `broker` or `group`.</param>
 /// <param name="Value">Null deletes the override.</param>
-/// <param name="Of">The topic name, broker ID or group ID.</param>
-internal sealed record ConfigRequest(string Kind, string Of, string Name, string? Value);
+/// <param name="Of">The topic name, broker ID or group ID. It is empty for all brokers.</param>
+/// <param name="MayDelete">The user has confirmed that the change can delete existing records.</param>
+internal sealed record ConfigRequest(string Kind, string Of, string Name, string? Value, bool MayDelete = false);
+
+/// <param name="Readable">A typed duration or size with its unit, or null if it has none.</param>
+internal sealed record ConfigValueResponse(string? Readable);
 
 /// <summary>
 /// Describes and changes topic, broker and group configs with DescribeConfigs and IncrementalAlterConfigs.
@@ -38,6 +42,16 @@ internal sealed class ConfigsApi(ConsoleCluster cluster)
     private const int AppliedChecksMax = 20;
 
     private static readonly TimeSpan _appliedCheckInterval = TimeSpan.FromMilliseconds(100);
+
+    private readonly RetentionGuard _retention = new(cluster);
+
+    /// <summary>Shows how `value=` would be understood for the config `name=`.</summary>
+    public static Task<ConfigValueResponse> Interpret(HttpRequest request, CancellationToken cancellation)
+    {
+        var name = request.RequiredQueryText("name");
+        var plain = ConfigUnits.ToPlain(name, request.Query["value"].ToString());
+        return Task.FromResult(new ConfigValueResponse(ConfigUnits.ToReadable(name, plain)));
+    }
 
     public async Task<ConfigRow[]> Describe(HttpRequest request, CancellationToken cancellation)
     {
@@ -55,7 +69,7 @@ internal sealed class ConfigsApi(ConsoleCluster cluster)
                     entry.Name,
                     entry.Value,
                     SourceLabel(entry.Source),
-                    IsOverride(entry.Source, resource.Type),
+                    IsOverride(entry.Source, resource),
                     entry.IsReadOnly,
                     entry.IsSensitive,
                     entry.Documentation
@@ -72,6 +86,12 @@ internal sealed class ConfigsApi(ConsoleCluster cluster)
             request.Value
         );
         var resource = ParseResource(request.Kind, request.Of);
+        if (
+            !request.MayDelete
+            && await _retention.DescribeLoss(resource, request.Name, request.Value, cancellation).ConfigureAwait(false)
+                is { } loss
+        )
+            throw RefusedException.Conflict($"{loss} Nothing has changed yet.");
         var changes = new Dictionary<ConfigResource, IReadOnlyList<ConfigChange>> { [resource] = [change] };
         var results = await cluster.Admin.AlterConfigs(changes, cancellation: cancellation).ConfigureAwait(false);
         foreach (var result in results)
@@ -79,11 +99,10 @@ internal sealed class ConfigsApi(ConsoleCluster cluster)
 
         // The returned message is also logged, so it must not quote a secret.
         var mayShowValue = await WaitUntilApplied(resource, request, cancellation).ConfigureAwait(false);
+        var target = request.Of.Length == 0 ? "All brokers" : request.Of;
         if (request.Value is null)
-            return $"{request.Of}: reset {request.Name} to its default.";
-        return mayShowValue
-            ? $"{request.Of}: set {request.Name} to {request.Value}."
-            : $"{request.Of}: set {request.Name}.";
+            return $"{target}: reset {request.Name} to its default.";
+        return mayShowValue ? $"{target}: set {request.Name} to {request.Value}." : $"{target}: set {request.Name}.";
     }
 
     /// <summary>
@@ -107,7 +126,7 @@ internal sealed class ConfigsApi(ConsoleCluster cluster)
                 .ConfigureAwait(false);
             if (described is not [{ Entries: [var entry] }])
                 return false;
-            var isOverride = IsOverride(entry.Source, resource.Type);
+            var isOverride = IsOverride(entry.Source, resource);
 
             // Brokers hide a sensitive value, so it cannot be compared.
             var hasNewValue = isOverride && (entry.IsSensitive || entry.Value == request.Value);
@@ -129,13 +148,15 @@ internal sealed class ConfigsApi(ConsoleCluster cluster)
             _ => throw new RefusedException("The kind must be topic, broker or group."),
         };
 
-    private static bool IsOverride(ConfigSource source, ConfigResourceType type) => source == OverrideSourceOf(type);
+    private static bool IsOverride(ConfigSource source, ConfigResource resource) =>
+        source == OverrideSourceOf(resource);
 
-    private static ConfigSource OverrideSourceOf(ConfigResourceType type) =>
-        type switch
+    private static ConfigSource OverrideSourceOf(ConfigResource resource) =>
+        resource.Type switch
         {
             ConfigResourceType.Topic => ConfigSource.DynamicTopic,
             ConfigResourceType.Group => ConfigSource.Group,
+            _ when resource.Name.Length == 0 => ConfigSource.DynamicDefaultBroker,
             _ => ConfigSource.DynamicBroker,
         };
 

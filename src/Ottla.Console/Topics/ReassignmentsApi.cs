@@ -18,7 +18,8 @@ internal sealed record PlanRequest(string Name, int[] Brokers, int Replicas);
 
 internal sealed record PlanRow(int Partition, IReadOnlyList<int> From, IReadOnlyList<int> To);
 
-internal sealed record TargetRow(int Partition, int[] Replicas);
+/// <param name="From">The replicas that the preview showed. The move is refused if they have changed.</param>
+internal sealed record TargetRow(int Partition, int[] Replicas, int[]? From);
 
 /// <param name="Targets">The replicas of those partitions that change, the preferred leader first.</param>
 internal sealed record MoveRequest(string Name, TargetRow[] Targets);
@@ -70,7 +71,7 @@ internal sealed class ReassignmentsApi(ConsoleCluster cluster)
             throw new RefusedException(
                 $"Replication factor {request.Replicas} is larger than the number of selected brokers ({brokers.Length})."
             );
-        var partitions = await DescribePartitions(request.Name, cancellation).ConfigureAwait(false);
+        var partitions = await DescribeAfterMoves(request.Name, cancellation).ConfigureAwait(false);
         var planned = ReplicaAssignor.Rebalance(
             partitions.Select(partition => partition.Replicas),
             brokers,
@@ -86,6 +87,16 @@ internal sealed class ReassignmentsApi(ConsoleCluster cluster)
     {
         if (request.Targets.Length == 0)
             throw new RefusedException("The reassignment has no partitions.");
+        var partitions = await DescribeAfterMoves(request.Name, cancellation).ConfigureAwait(false);
+        var current = partitions.ToDictionary(partition => partition.Index, partition => partition.Replicas);
+        foreach (var target in request.Targets)
+        {
+            if (target.From is { } shown && !shown.SequenceEqual(current.GetValueOrDefault(target.Partition, [])))
+                throw RefusedException.Conflict(
+                    $"The replicas of {request.Name}-{target.Partition} have changed since the preview. Nothing was reassigned."
+                );
+        }
+
         var targets = request
             .Targets.DistinctBy(target => target.Partition)
             .ToDictionary(
@@ -182,6 +193,25 @@ internal sealed class ReassignmentsApi(ConsoleCluster cluster)
         if (described is not [{ Error: ErrorCode.None } found, ..])
             throw new RefusedException($"Topic {topic} does not exist.");
         return [.. found.Partitions.OrderBy(partition => partition.Index)];
+    }
+
+    /// <summary>Leaves out the replicas that reassignments in progress are removing.</summary>
+    private async Task<List<PartitionDescription>> DescribeAfterMoves(string topic, CancellationToken cancellation)
+    {
+        // The moves come first, so that one which completes in between is not taken for a higher replication factor.
+        var moves = await cluster.Admin.ListReassignments(cancellation).ConfigureAwait(false);
+        var partitions = await DescribePartitions(topic, cancellation).ConfigureAwait(false);
+        return
+        [
+            .. partitions.Select(partition =>
+                moves.TryGetValue(new TopicPartition(topic, partition.Index), out var move)
+                    ? partition with
+                    {
+                        Replicas = [.. move.Replicas.Except(move.Removing)],
+                    }
+                    : partition
+            ),
+        ];
     }
 
     private async Task Reassign(

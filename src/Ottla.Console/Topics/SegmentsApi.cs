@@ -18,7 +18,11 @@ namespace Ottla.Console.Topics;
 /// When time-based retention may delete it, in Unix milliseconds, or null if it never does. For a whole log this is a
 /// lower bound, because a segment expires with its newest record.
 /// </param>
-public sealed record SegmentRow(int Partition, long First, long Next, long? Bytes, long? Newest, long? Due);
+public sealed record SegmentRow(int Partition, long First, long Next, long? Bytes, long? Newest, long? Due)
+{
+    /// <summary>True if <see cref="Due"/> is null only because the retention or the timestamp cannot be read.</summary>
+    public bool? IsDueUnknown { get; init; }
+}
 
 /// <summary>
 /// Lists a topic's segments and when they expire. Ottla leaders report them over HTTP. For other brokers they are
@@ -28,6 +32,8 @@ internal sealed class SegmentsApi(ConsoleCluster cluster, BrokerHttpClient broke
 {
     /// <summary>The path at which a node lists its segments of `topic=NAME`.</summary>
     public const string Path = "/segments";
+
+    private const long NoTimeLimit = long.MaxValue;
 
     public async Task<SegmentRow[]> List(HttpRequest request, CancellationToken cancellation)
     {
@@ -135,11 +141,12 @@ internal sealed class SegmentsApi(ConsoleCluster cluster, BrokerHttpClient broke
                 Bytes: null,
                 Newest: null,
                 Due: EarliestExpiry(partition)
-            ));
+            ))
+            .Select(row => row.Due is null && retention != NoTimeLimit ? row with { IsDueUnknown = true } : row);
 
         long? EarliestExpiry(TopicPartition partition)
         {
-            if (retention is not { } retentionMs)
+            if (retention is not { } retentionMs || retentionMs == NoTimeLimit)
                 return null;
             if (firstRecords is null || !firstRecords.TryGetValue(partition, out var record))
                 return null;
@@ -150,7 +157,7 @@ internal sealed class SegmentsApi(ConsoleCluster cluster, BrokerHttpClient broke
         }
     }
 
-    /// <summary>Returns null if the topic has no time-based retention, or if its configs are unavailable.</summary>
+    /// <summary>Returns null if the topic's configs are unavailable.</summary>
     private async Task<long?> ReadRetentionMs(string topicName, CancellationToken cancellation)
     {
         var described = await cluster
@@ -164,10 +171,10 @@ internal sealed class SegmentsApi(ConsoleCluster cluster, BrokerHttpClient broke
         if (described is not [{ Error: ErrorCode.None } topic])
             return null;
         if (ConfigValue("cleanup.policy")?.Contains("delete", StringComparison.Ordinal) != true)
-            return null;
+            return NoTimeLimit;
         return long.TryParse(ConfigValue("retention.ms"), CultureInfo.InvariantCulture, out var ms) && ms >= 0
             ? ms
-            : null;
+            : NoTimeLimit;
 
         string? ConfigValue(string config) => topic.Entries.FirstOrDefault(entry => entry.Name == config)?.Value;
     }

@@ -39,7 +39,12 @@ internal sealed record PartitionRow(
     MoveRow? Move
 );
 
-internal sealed record TopicResponse(string Name, string Id, bool Internal, PartitionRow[] Partitions, string? Mirror);
+internal sealed record TopicResponse(string Name, string Id, bool Internal, PartitionRow[] Partitions, string? Mirror)
+{
+    /// <summary>The factor after any reassignment, during which a partition has its old and new replicas.</summary>
+    public int ReplicationFactor =>
+        Partitions is [var first, ..] ? first.Replicas.Count - (first.Move?.Removing.Count ?? 0) : 0;
+}
 
 /// <param name="Partitions">-1 uses the cluster's default, as it does for <paramref name="Replicas"/>.</param>
 internal sealed record NewTopicRequest(
@@ -52,7 +57,7 @@ internal sealed record NewTopicRequest(
 internal sealed record GrowTopicRequest(string Name, int Partitions);
 
 /// <summary>
-/// Serves the web console's requests to list, describe, create, grow, purge and delete topics. A method that changes a
+/// Serves the web console's requests to list, describe, create, grow and delete topics. A method that changes a
 /// topic returns the message to show to the user.
 /// </summary>
 internal sealed class TopicsApi(ConsoleCluster cluster, LogSizeMonitor logSizes, AddingReplicaReader addingReplicas)
@@ -174,31 +179,6 @@ internal sealed class TopicsApi(ConsoleCluster cluster, LogSizeMonitor logSizes,
         return topic.Name == InternalTopic.Schemas
             ? $"Deleted topic {topic.Name}, which stored the schemas of the schema registry."
             : $"Deleted topic {topic.Name}.";
-    }
-
-    /// <summary>Deletes all records. The offsets are not reset.</summary>
-    public async Task<string> Purge(NameRequest topic, CancellationToken cancellation)
-    {
-        var described = await cluster
-            .Admin.DescribeTopics([topic.Name], cancellation: cancellation)
-            .ConfigureAwait(false);
-        // In DeleteRecords, offset -1 means the high watermark.
-        var deleteBeforeOffsets = described
-            .SelectMany(found => found.Partitions)
-            .ToDictionary(partition => new TopicPartition(topic.Name, partition.Index), _ => Offset.None);
-        if (deleteBeforeOffsets.Count == 0)
-            throw new RefusedException($"Topic {topic.Name} does not exist.");
-        var results = await cluster.Admin.DeleteRecords(deleteBeforeOffsets, cancellation).ConfigureAwait(false);
-        foreach (var (partition, result) in results)
-        {
-            // A DeleteRecords response has no error message, so look up whether the topic is protected from deletion.
-            var message = await cluster
-                .Admin.ExplainProtection(topic.Name, result.Error, cancellation)
-                .ConfigureAwait(false);
-            BrokerException.ThrowIf(result.Error, message ?? $"Purging {partition}: {result.Error.ProtocolName()}");
-        }
-
-        return $"Deleted all messages of {topic.Name}.";
     }
 
     /// <summary>

@@ -34,6 +34,9 @@ internal sealed record HangingRow(string Topic, int Partition, long Producer, in
 /// <param name="Failed">Partitions that were not searched because their leader returned an error.</param>
 internal sealed record HangingResponse(HangingRow[] Hanging, int Partitions, int Offline, int Failed);
 
+/// <summary>Identifies the transaction that the user saw, because its ID outlives it.</summary>
+internal sealed record AbortRequest(string Name, long Producer, short Epoch, long? Start);
+
 internal sealed record AbortHangingRequest(string Topic, int Partition, long Producer, long Start);
 
 /// <summary>
@@ -69,10 +72,13 @@ internal sealed class TransactionsApi(ConsoleCluster cluster)
         return new TransactionsResponse([.. rows], Math.Max(0, listed.Count - ShownMax), problem);
     }
 
-    public async Task<string> Abort(NameRequest transaction, CancellationToken cancellation)
+    public async Task<string> Abort(AbortRequest transaction, CancellationToken cancellation)
     {
-        // Check that the transactional ID exists, because fencing would create it.
-        await cluster.Admin.Transactions.Describe(transaction.Name, cancellation).ConfigureAwait(false);
+        var current = await cluster.Admin.Transactions.Describe(transaction.Name, cancellation).ConfigureAwait(false);
+        if (DescribeEnd(transaction, current) is { } end)
+            throw RefusedException.Conflict(
+                $"The transaction of {transaction.Name} {end}. Its producer was not fenced."
+            );
         await cluster.Admin.Transactions.Fence(transaction.Name, cancellation).ConfigureAwait(false);
         return $"Aborted the transaction of {transaction.Name}. Its producer is fenced and must be recreated.";
     }
@@ -82,6 +88,21 @@ internal sealed class TransactionsApi(ConsoleCluster cluster)
 
     public Task<string> AbortHanging(AbortHangingRequest request, CancellationToken cancellation) =>
         _hanging.Abort(request, cancellation);
+
+    /// <summary>Returns null if the transaction that the user saw is still open.</summary>
+    private static string? DescribeEnd(AbortRequest shown, TransactionDescription current)
+    {
+        var isSameProducer = current.ProducerId == shown.Producer;
+        var isSame = isSameProducer && current.StartMs == (shown.Start ?? -1);
+        return current.State switch
+        {
+            "Ongoing" when isSame && current.ProducerEpoch == shown.Epoch => null,
+            "Ongoing" => "has already ended, and another one has begun",
+            "PrepareCommit" or "CompleteCommit" when isSame => "has already committed",
+            "PrepareAbort" or "CompleteAbort" when isSame => "has already been aborted",
+            _ => "has already ended",
+        };
+    }
 
     /// <summary>Returns null if the transaction has ended since it was listed.</summary>
     private async Task<TransactionRow?> Describe(TransactionListing listed, CancellationToken cancellation)

@@ -13,6 +13,16 @@ internal sealed class LabView
     /// <summary>The client addresses of all nodes.</summary>
     public string BootstrapServers => _cluster.Plan.BootstrapServers;
 
+    /// <summary>The schema registry of a running node if there is one, or else of the first node.</summary>
+    public Uri RegistryUrl
+    {
+        get
+        {
+            var node = _cluster.Nodes.OrderBy(candidate => candidate.State != NodeState.Running).First();
+            return new Uri($"http://{LabPlan.Host}:{node.Plan.RegistryPort}");
+        }
+    }
+
     /// <summary>The properties file of the first node if the lab is secured; otherwise null.</summary>
     public string? SecuredNodeFile => _cluster.Plan.Security is null ? null : _cluster.Plan.Nodes[0].PropertiesFile;
 

@@ -35,6 +35,7 @@ internal static class LabConsole
         )
         {
             Lab = new LabControls(() => lab.Nodes, lab.Run, token),
+            Registry = new(() => new(lab.RegistryUrl), IsOwn: true),
         };
         if (lab.SecuredNodeFile is { } file)
             options = WithLogin(options, PropertyList.ReadFile(file, context), context);

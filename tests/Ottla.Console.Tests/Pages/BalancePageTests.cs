@@ -56,6 +56,8 @@ public sealed class BalancePageTests(ConsoleInBrowser console) : IClassFixture<C
         await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Planned moves" }))
             .ToContainTextAsync("1 → 24.0 MiB");
 
+        await page.Locator("main").Shows("If you have drained it, do not start the plan");
+
         await SetRate(admin, "1");
         await admin.Replicas.Reassign(
             new Dictionary<TopicPartition, IReadOnlyList<int>?> { [new("lopsided", 0)] = [2] },

@@ -44,7 +44,7 @@ public sealed class LabPageTests(ConsoleInBrowser console) : IClassFixture<Conso
 
         // Only the fragment changes, so the browser does not reload the page.
         await page.GotoAsync(liveViewUrl.ToString());
-        await page.GetByRole(AriaRole.Button, new() { Name = "kill node 2" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "kill node 2" }).DblClickAsync(new() { Delay = 300 });
         await Expect(rows.Locator("td:nth-child(3) .behind")).ToHaveCountAsync(5, LongTimeout);
         await Expect(rows.Locator(".leader")).ToHaveCountAsync(5, LongTimeout);
         await using var producer = new Producer(client, new ProducerOptions(), console.Node.Platform);
@@ -86,6 +86,9 @@ public sealed class LabPageTests(ConsoleInBrowser console) : IClassFixture<Conso
         await page.GetByRole(AriaRole.Button, new() { Name = "start node 3" }).ClickAsync();
         await Expect(rows.Locator(".in-sync")).ToHaveCountAsync(10, LongTimeout);
         await Expect(banner).ToHaveCountAsync(0);
+
+        await page.GetByRole(AriaRole.Link, new() { Name = "Schemas" }).ClickAsync();
+        await Expect(page.GetByText("Registry at")).ToHaveCountAsync(1, LongTimeout);
     }
 
     public async ValueTask DisposeAsync()

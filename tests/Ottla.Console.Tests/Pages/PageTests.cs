@@ -157,6 +157,8 @@ public sealed partial class PageTests(ConsoleInBrowser console) : IClassFixture<
         await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("log.retention.ms");
         await page.GetByLabel("Value", new() { Exact = true }).FillAsync("24 hours");
         await page.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
+        await page.Input("Allow existing messages to be deleted").CheckAsync();
+        await page.Submit("Save");
         await Expect(page.Locator(".configs li").First).ToContainTextAsync("1 day86400000");
     }
 

@@ -96,8 +96,12 @@ public sealed class RecordsPageTests(ConsoleInBrowser console) : IClassFixture<C
             await Save("csv")
         );
         var lines = await Save("json");
-        Assert.Contains("\"key\":\"a\",\"value\":\"say \\\"hi\\\",\\nthen go\"}\n", lines, StringComparison.Ordinal);
-        Assert.EndsWith("\"key\":null,\"value\":{\"hex\":\"ff00\"}}\n", lines, StringComparison.Ordinal);
+        Assert.Contains("\"key\":\"a\",\"value\":\"say \\\"hi\\\",\\nthen go\",", lines, StringComparison.Ordinal);
+        Assert.EndsWith(
+            "\"key\":null,\"value\":{\"hex\":\"ff00\"},\"partitionCount\":1}\n",
+            lines,
+            StringComparison.Ordinal
+        );
 
         async Task<string> Save(string format)
         {

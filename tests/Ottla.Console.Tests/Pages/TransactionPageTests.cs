@@ -45,6 +45,7 @@ public sealed class TransactionPageTests(ConsoleInBrowser console) : IClassFixtu
         await HangingTransactionFixture.Create(console, "stuck", DateTimeOffset.UnixEpoch.AddYears(50));
         await page.GetByRole(AriaRole.Button, new() { Name = "Find hanging transactions" }).ClickAsync();
         await page.GetByRole(AriaRole.Button, new() { Name = "Abort the transaction in stuck-0" }).ClickAsync();
+        await page.Submit("Abort");
         await Expect(page.Locator(".toast")).ToContainTextAsync("Aborted the transaction of producer 4242 in stuck-0.");
         await Expect(page.GetByText("No hanging transactions in")).ToBeVisibleAsync();
         Assert.Empty(browserErrors);

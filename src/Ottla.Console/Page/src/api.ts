@@ -23,16 +23,17 @@ export interface TopicRow { name: string; internal: boolean; partitions: number;
 export interface Move { adding: number[]; removing: number[]; copied?: number }
 export interface PlanRow { partition: number; from: number[]; to: number[] }
 export interface Partition { index: number; leader: number; replicas: number[]; isr: number[]; elr?: number[]; start?: number; end?: number; bytes?: number; move?: Move }
-export interface Topic { name: string; id: string; internal: boolean; partitions: Partition[]; mirror?: string }
+export interface Topic { name: string; id: string; internal: boolean; partitions: Partition[]; replicationFactor: number; mirror?: string }
 /** `bytes` is missing where it is all of a log: nobody tells of its segments. */
-export interface Segment { partition: number; first: number; next: number; bytes?: number; newest?: number; due?: number }
+export interface Segment { partition: number; first: number; next: number; bytes?: number; newest?: number; due?: number; isDueUnknown?: boolean }
 export interface Config { name: string; value?: string; source: string; own: boolean; readOnly: boolean; sensitive: boolean; documentation?: string; readable?: string; example?: string }
 export interface GroupRow { id: string; state: string; type: string; lag?: number; topics: string[]; members?: number; waitingMs?: number; uncommittedPartitions?: number }
+export interface Groups { groups: GroupRow[]; problem?: string }
 export interface Member { id: string; instance?: string; client: string; host: string; partitions: string[] }
 export interface Lag { topic: string; partition: number; committed?: number; end?: number; lag?: number; member?: string }
-export interface Group { id: string; kind: 'consumer' | 'share' | 'streams'; state: string; assignor: string; coordinator?: number; members: Member[]; partitions: Lag[]; oldest?: OldestRecord; events?: MemberEvent[]; problem?: string }
-export interface ResetRow { topic: string; partition: number; from?: number; to: number }
-export interface Field { text?: string; hex?: string; size: number }
+export interface Group { id: string; kind: 'consumer' | 'share' | 'streams'; state: string; assignor: string; coordinator?: number; members: Member[]; partitions: Lag[]; oldest?: OldestRecord; events?: MemberEvent[]; problem?: string; commitsWithoutMembers: boolean }
+export interface ResetRow { topic: string; partition: number; from?: number; to: number; note?: string }
+export interface Field { text?: string; hex?: string; size: number; storedSize?: number }
 export interface RecordLine {
   partition?: number; offset?: number; time?: number; key?: Field; value?: Field; headers?: { key: string; value?: Field }[];
   transaction?: 'aborted' | 'commit' | 'abort'; isUnfit?: boolean;
@@ -52,7 +53,7 @@ export interface Quota { entity: QuotaPart[]; limits: Record<string, number> }
 export interface User { name: string; mechanisms: string[] }
 export interface Acl { type: string; name: string; pattern: string; principal: string; host: string; operation: string; permission: string }
 export interface Subscription { name: string; intervalMs?: number; metrics: string; match: string }
-export interface LivePartition { topic: string; index: number; leader: number; replicas: number[]; isr: number[]; end?: number }
+export interface LivePartition { topic: string; index: number; leader: number; replicas: number[]; isr: number[]; adding?: number[]; end?: number }
 export interface LiveGroup { id: string; state: string; lag?: number }
 export interface Live { at: number; controller: number; brokers: number[]; partitions: LivePartition[]; groups: LiveGroup[]; left: number; problem?: string; areGroupsMissing?: boolean; events?: ClusterEvent[] }
 
@@ -105,12 +106,15 @@ export const post = <T,>(path: string, body: unknown) =>
 /** A change: the answer is a sentence for people. */
 export const change = async (path: string, body: unknown) => (await post<{ done: string }>(path, body)).done;
 
+/** Whether a change was refused because it would differ from what the user has seen. */
+export const isConflict = (fault: unknown) => (fault as Error).cause === 409;
+
 /** `at` is when `data` came, in ms since 1970. */
-export interface Loaded<T> { data?: T; at?: number; error?: string; reload: () => void }
+export interface Loaded<T> { data?: T; at?: number; error?: string; isDenied?: boolean; reload: () => void }
 
 /** Asks, and again every few seconds while the page can be seen. What is known stays when the cluster does not answer. */
 export function useData<T>(address: string, everyMs = 5000, backsOff = true): Loaded<T> {
-  const [state, setState] = useState<{ address: string; data?: T; at?: number; error?: string }>({ address });
+  const [state, setState] = useState<{ address: string; data?: T; at?: number; error?: string; isDenied?: boolean }>({ address });
   const [reloads, setReloads] = useState(0);
   const timer = useRef(0);
   // not after the first paint, which would be one without data
@@ -131,8 +135,9 @@ export function useData<T>(address: string, everyMs = 5000, backsOff = true): Lo
       } catch (fault) {
         if (ending.signal.aborted) return;
         // Each denied request can be a line in the audit log.
-        if ((fault as Error).cause === 403) pause = 600_000;
-        setState(known => ({ ...known.address === address ? known : undefined, address, error: sentence(fault) }));
+        const isDenied = (fault as Error).cause === 403;
+        if (isDenied) pause = 600_000;
+        setState(known => ({ ...known.address === address ? known : undefined, address, error: sentence(fault), isDenied }));
       }
       const again = () => { if (document.hidden) timer.current = window.setTimeout(again, 500); else void ask(); };
       if (!ending.signal.aborted) timer.current = window.setTimeout(again, pause);
@@ -144,5 +149,12 @@ export function useData<T>(address: string, everyMs = 5000, backsOff = true): Lo
     }), 1500);
     return () => { ending.abort(); clearTimeout(impatience); clearTimeout(timer.current); };
   }, [address, everyMs, reloads]);
+  // A right is usually granted in another window.
+  useLayoutEffect(() => {
+    if (!state.isDenied) return;
+    const retry = () => setReloads(count => count + 1);
+    addEventListener('focus', retry);
+    return () => removeEventListener('focus', retry);
+  }, [state.isDenied]);
   return { ...state.address === address ? state : undefined, reload: () => setReloads(count => count + 1) };
 }

@@ -3,7 +3,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import './app.css';
 import { change, loggedOut, type Overview, type QuorumStatus, url, useData } from './api';
 import { icon } from './base';
-import { toMain, Toast } from './parts';
+import { Badge, toMain, Toast } from './parts';
 import { BalancePage } from './balance/balance';
 import { ClientsPage } from './clients/clients';
 import { ConnectPage } from './connectors/connect';
@@ -109,6 +109,7 @@ function App() {
         <nav aria-label="Pages">
           {pages.map(([title, to]) => <Link key={to} to={to} aria-current={shown.at === to ? 'page' : undefined}>{title}</Link>)}
         </nav>
+        {overview.data?.readOnly && <Badge tone="quiet">read-only</Badge>}
         <p class="cluster" title="Cluster ID">{overview.data?.clusterId}</p>
         {overview.data?.user && <UserMenu user={overview.data.user} />}
         {overview.data?.user && <button class="leave" title={`Logged in as ${overview.data.user}`} onClick={leave}>Log out</button>}

@@ -1,6 +1,6 @@
 import { cloneElement, type ComponentChildren, type VNode } from 'preact';
 import { useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import type { Loaded } from './api';
+import { type Loaded, sentence } from './api';
 import { duration } from './format';
 
 export type Tone = 'good' | 'warn' | 'bad' | 'quiet';
@@ -32,6 +32,7 @@ export const toMain = () => document.getElementById('main')?.focus({ preventScro
 export function Shown<T>({ from, children }: { from: Loaded<T>; children: (data: T) => ComponentChildren }) {
   return <>
     {from.error && <p class="notice bad" role="alert">{from.error.replace(/[^.!?]$/, '$&.')}{from.data !== undefined && <Age of={from.at} />}</p>}
+    {from.isDenied && <p><button onClick={from.reload}>Try again</button></p>}
     {from.data !== undefined ? children(from.data) : !from.error && <Asking />}
   </>;
 }
@@ -58,7 +59,7 @@ export function Dialog({ title, action, danger, children, onSubmit, onClose }: {
         try {
           const done = await onSubmit(new FormData(event.currentTarget));
           if (done) onClose(done); else setBusy(false);
-        } catch (fault) { setProblem((fault as Error).message); setBusy(false); }
+        } catch (fault) { setProblem(sentence(fault)); setBusy(false); }
       }}>
         <h2 id="dialog-title">{title}</h2>
         {children}

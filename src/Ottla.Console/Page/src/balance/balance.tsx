@@ -21,7 +21,7 @@ const Progress = ({ active }: { active: Moves }) => <>
   <MoveTable label="Moves in progress" moves={active} />
 </>;
 
-function Plan({ balance: { planned, active } }: { balance: Balance }) {
+function Plan({ balance: { planned, active, brokers } }: { balance: Balance }) {
   if (!planned) {
     return <p class="notice">
       There is no plan while a broker is offline or has replicas on a failed disk.
@@ -29,10 +29,16 @@ function Plan({ balance: { planned, active } }: { balance: Balance }) {
     </p>;
   }
   if (planned.count === 0) return <div class="empty">No {active.count > 0 && 'further '}moves are needed.</div>;
+  // The cluster does not record whether an empty broker is new or has been drained.
+  const refilled = brokers.filter(broker => broker.now.replicas === 0 && broker.planned.replicas > 0);
   return <>
+    {refilled.map(({ id }) => <p class="notice" key={id}>
+      Broker {id} has no replicas, and the plan would fill it. If you have drained it, do not start the plan:
+      stop and unregister the broker, or set its <code>cordoned.log.dirs</code> to <code>*</code>.
+    </p>)}
     <p class="lead">
-      {count(planned.count, 'partition')} to change, {bytes(planned.bytes)} to copy.
-      Start the plan with <code>ottla rebalance --execute</code>.
+      {count(planned.count, 'partition')} to change, {bytes(planned.bytes)} to copy.{' '}
+      {refilled.length > 0 ? 'Otherwise, start' : 'Start'} the plan with <code>ottla rebalance --execute</code>.
     </p>
     <MoveTable label="Planned moves" moves={planned} />
   </>;

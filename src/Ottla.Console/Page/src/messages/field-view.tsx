@@ -33,9 +33,11 @@ export function FieldView({ topic, record, part, schemas, formats }: {
   const isTruncated = loaded < field.size;
   const address = url('record', { topic, partition: record.partition, offset: record.offset, part });
   const name = part === 'key' ? 'Key' : 'Value';
-  // The size and the hex dump of a formatted field would be those of its text, not of the stored bytes.
-  const isFormatted = formats[`${part}Format`] !== '' && !(part === 'key' ? record.isKeyUnfit : record.isUnfit);
-  const views = [...json ? ['JSON'] : [], ...field.text === undefined ? [] : ['Text'], ...isFormatted ? [] : ['Hex']];
+  // The text of a decoded field differs from the bytes in the log, which are loaded for the hex dump.
+  const { storedSize } = record[part]!;
+  const [stored, setStored] = useState<Field>();
+  const hexField = storedSize === undefined ? field : stored;
+  const views = [...json ? ['JSON'] : [], ...field.text === undefined ? [] : ['Text'], ...(storedSize ?? 0) > LoadMax ? [] : ['Hex']];
   const current = view && views.includes(view) ? view : views[0];
 
   const decodedAddress = `${address}&${new URLSearchParams({ decode: '1', ...formats })}`;
@@ -49,6 +51,14 @@ export function FieldView({ topic, record, part, schemas, formats }: {
     }
     setLoading(false);
   };
+  const show = async (wanted: string) => {
+    try {
+      if (wanted === 'Hex' && !hexField) setStored(fieldOf(new Uint8Array(await (await postForm(address, {})).arrayBuffer())));
+      setView(wanted);
+    } catch (fault) {
+      say((fault as Error).message);
+    }
+  };
   const fullText = async () => {
     const all = isTruncated ? await fetchAll() : field;
     return all.text ?? all.hex!;
@@ -60,17 +70,17 @@ export function FieldView({ topic, record, part, schemas, formats }: {
   return <>
     <div class="message-part">
       <strong>{name}</strong>
-      {!isFormatted && <span>{bytes(field.size)}{isTruncated && `, showing the first ${bytes(loaded)}`}</span>}
+      <span>{bytes(storedSize ?? field.size)}{isTruncated && `, showing the first ${bytes(loaded)}`}</span>
       {views.length > 1 && <span class="views">
         {views.map(one =>
-          <button key={one} type="button" class="small" aria-pressed={one === current} onClick={() => setView(one)}>{one}</button>)}
+          <button key={one} type="button" class="small" aria-pressed={one === current} onClick={() => show(one)}>{one}</button>)}
       </span>}
       {isTruncated && field.size <= LoadMax && <button type="button" class="small" disabled={isLoading} onClick={load}>Load all</button>}
       {field.size <= LoadMax && <CopyButton what={part} text={fullText} />}
       <a href={address} download>Download</a>
     </div>
     <div class={`message-content ${current!.toLowerCase()}`} role="group" aria-label={name} tabIndex={0}>
-      {current === 'JSON' ? <JsonView node={json!} /> : current === 'Hex' ? dump(field) : printable(field.text!, true)}
+      {current === 'JSON' ? <JsonView node={json!} /> : current === 'Hex' ? dump(hexField ?? field) : printable(field.text!, true)}
     </div>
   </>;
 }

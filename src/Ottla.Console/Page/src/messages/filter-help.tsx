@@ -7,7 +7,7 @@ const examples = [
   ['value > 100 and key.key = paris', 'A number and a windowed key, after you have chosen their formats.'],
   ['headers.source = web', 'The value of a header.'],
   ['partition = 0 and offset >= 100', 'The position of the message.'],
-  ['timestamp > 2026-01-31T12:00:00Z', 'An ISO 8601 time, or milliseconds since 1970.'],
+  ['timestamp > 2026-01-31T12:00:00Z', 'An ISO 8601 time (local if it has no zone), or milliseconds since 1970.'],
   ['value = null', 'Tombstones. A missing field, key or header is null too.'],
 ];
 

@@ -35,13 +35,22 @@ export function ProduceDialog({ topic, partitions, formats, initial, onProduced,
 }): JSX.Element {
   const [draft, setDraft] = useState(initial);
   const subjects = useSubjects();
-  const defaultEncoding = (part: Part): Encoding => {
+  /** Undefined while the registry has not reported whether the topic has a schema. */
+  const encodingOf = (part: Part, names: string[] | undefined): Encoding | undefined => {
     const format = formats[`${part}Format`];
-    return format ? { format } : { subject: subjects.find(name => name === `${topic}-${part}`) };
+    const registered = names && { subject: names.find(name => name === `${topic}-${part}`) };
+    return draft.encodings[part] ?? (format ? { format } : registered);
   };
-  const keyEncoding = draft.encodings.key ?? defaultEncoding('key');
-  const valueEncoding = draft.encodings.value ?? defaultEncoding('value');
-  const keyHint = useKeyHint(topic, draft.key, keyEncoding);
+  const keyEncoding = encodingOf('key', subjects.names);
+  const valueEncoding = encodingOf('value', subjects.names);
+  const placeHint = useKeyHint(topic, draft.key, keyEncoding ?? {});
+  const keyHint = draft.mode === 'tombstone' ? 'Automatic reads the topic to find the partitions that hold the key' : placeHint;
+  const awaitEncoding = async (part: Part, isSent: boolean): Promise<Encoding> => {
+    if (!isSent) return {};
+    const encoding = encodingOf(part, subjects.names) ?? encodingOf(part, (await subjects.loading).names);
+    if (!encoding) throw new Error(`Nothing was produced, because the topic may have a schema. Choose how to encode ${part}s.`);
+    return encoding;
+  };
 
   const edit = (changed: Partial<ProduceDraft>) => setDraft(known => ({ ...known, ...changed }));
   const bind = (name: TextName) => {
@@ -49,14 +58,17 @@ export function ProduceDialog({ topic, partitions, formats, initial, onProduced,
     return { name, value: draft[name], onInput: update, onChange: update };
   };
   const onSubmit = async () => {
+    const records = recordsOf(draft);
+    const key = await awaitEncoding('key', records.some(record => record.key !== null));
+    const value = await awaitEncoding('value', draft.mode !== 'tombstone');
     const done = await change('records', {
       topic,
       partition: draft.partition ? Number(draft.partition) : null,
-      records: recordsOf(draft),
-      keyFormat: keyEncoding.format,
-      keySubject: keyEncoding.subject,
-      valueFormat: valueEncoding.format,
-      valueSubject: valueEncoding.subject,
+      records,
+      keyFormat: key.format,
+      keySubject: key.subject,
+      valueFormat: value.format,
+      valueSubject: value.subject,
       valueMessage: draft.valueMessage,
     });
     // A tombstone deletes a key, so the form never starts with one.
@@ -67,6 +79,7 @@ export function ProduceDialog({ topic, partitions, formats, initial, onProduced,
   return (
     <Dialog title={`Produce to ${topic}`} action="Produce" onClose={onClose} onSubmit={onSubmit}>
       {topic === '_schemas' && <p class="notice">A message in this topic can change or delete the registry's schemas.</p>}
+      {subjects.problem && <p class="notice">The schemas are unknown. {subjects.problem}</p>}
       <div class="produce-form">
         <Field label="Mode">
           <select {...bind('mode')}>
@@ -86,7 +99,7 @@ export function ProduceDialog({ topic, partitions, formats, initial, onProduced,
             onInput={({ currentTarget: { value } }) => edit({ key: value, hasKey: value !== '' })} />
         </Field>
         <div>
-          <EncodingField part="key" encoding={keyEncoding} subjects={subjects}
+          <EncodingField part="key" encoding={keyEncoding} subjects={subjects.names ?? []}
             onChange={key => edit({ encodings: { ...draft.encodings, key } })} />
           <label class="check">
             <input type="checkbox" checked={draft.hasKey} onChange={event => edit({ hasKey: event.currentTarget.checked })} />
@@ -98,9 +111,9 @@ export function ProduceDialog({ topic, partitions, formats, initial, onProduced,
             <textarea {...bind('value')} rows={7} autofocus spellcheck={false} />
           </Field>
           <div>
-            <EncodingField part="value" encoding={valueEncoding} subjects={subjects}
+            <EncodingField part="value" encoding={valueEncoding} subjects={subjects.names ?? []}
               onChange={value => edit({ encodings: { ...draft.encodings, value } })} />
-            {valueEncoding.subject && <Field label="Message type" hint="Protobuf only">
+            {valueEncoding?.subject && <Field label="Message type" hint="Protobuf only">
               <input {...bind('valueMessage')} placeholder="The first" autocomplete="off" />
             </Field>}
           </div>

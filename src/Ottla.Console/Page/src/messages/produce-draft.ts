@@ -41,12 +41,29 @@ export function copyOf(record: RecordLine): ProduceDraft {
     key: record.key?.text ?? '',
     hasKey: record.key !== undefined,
     value: record.value?.text ?? '',
-    headers: (record.headers ?? []).map(header => header.value ? `${header.key}=${header.value.text ?? ''}` : header.key).join('\n'),
+    headers: (record.headers ?? []).map(header => formatHeader(header.key, header.value?.text ?? null)).join('\n'),
     encodings: { key: {}, value: {} },
   };
 }
 
+/** A header that name=value cannot express, such as one with line breaks, is written as a JSON array. */
+function formatHeader(key: string, value: string | null) {
+  const isPlain = /^[^\s=:[]+$/.test(key) && !/[\r\n]/.test(value ?? '');
+  if (!isPlain) return JSON.stringify([key, value]);
+  return value === null ? key : `${key}=${value}`;
+}
+
+function parseJsonHeader(line: string): NewHeader {
+  try {
+    const [key, value] = JSON.parse(line) as [string, string | null];
+    return { key, value };
+  } catch (fault) {
+    throw new Error(`Invalid header '${line}'. Write it as ["name","value"].`, { cause: fault });
+  }
+}
+
 function parseHeader(line: string): NewHeader {
+  if (line.startsWith('["')) return parseJsonHeader(line);
   const at = line.indexOf('=');
   // A line such as "trace: 4711" is a mistake, and not a name.
   if (at < 0 && !line.includes(':')) return { key: line.trim(), value: null };

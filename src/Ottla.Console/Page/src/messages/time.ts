@@ -10,7 +10,25 @@ export function localTime(ms: number) {
 export function timestamp(ms: number) {
   const local = localTime(ms);
   if (!local) return ms < 0 ? 'none' : String(ms);
+  const zone = zoneAt(ms);
+  return `${local.replace('T', ' ')} ${zone === '+00:00' ? 'UTC' : zone}`;
+}
+
+/** The browser's offset from UTC at a time, such as `+01:00`. */
+function zoneAt(ms: number) {
   const minutes = -new Date(ms).getTimezoneOffset();
-  const zone = `${minutes < 0 ? '-' : '+'}${pad(Math.floor(Math.abs(minutes) / 60))}:${pad(Math.abs(minutes) % 60)}`;
-  return `${local.replace('T', ' ')} ${minutes === 0 ? 'UTC' : zone}`;
+  return `${minutes < 0 ? '-' : '+'}${pad(Math.floor(Math.abs(minutes) / 60))}:${pad(Math.abs(minutes) % 60)}`;
+}
+
+const timeWithoutZone =
+  /\b(time(?:stamp)?\s*[<>=!]+\s*['"]?)(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?))?(?=['")]|\s*(?:$|and\b|or\b|&&|\|\|))/gi;
+
+/** Adds the browser's zone to the timestamps in a filter that have none, because the list shows local times. */
+export function withTimeZones(filter: string) {
+  return filter.replace(timeWithoutZone, (typed, comparison: string, date: string, time = '00:00', at: number) => {
+    const ms = new Date(`${date}T${time}`).getTime();
+    const isFieldOfValue = filter[at - 1] === '.';
+    if (isFieldOfValue || Number.isNaN(ms) || zoneAt(ms) === '+00:00') return typed;
+    return `${comparison}${date}T${time}${zoneAt(ms)}`;
+  });
 }

@@ -29,7 +29,7 @@ export function quotaOf(form: FormData) {
 
 export const UserForm = () => <>
   <Field label="User"><input name="name" required autofocus autocomplete="off" spellcheck={false} /></Field>
-  <Field label="Password" hint="Replaces an existing password"><input name="password" type="password" required autocomplete="new-password" /></Field>
+  <Field label="Password" hint="Replaces the user's SCRAM passwords. It cannot end a PLAIN password, such as that of admin in a lab: remove that one from the brokers' properties files."><input name="password" type="password" required autocomplete="new-password" /></Field>
   <Field label="Mechanism"><select name="mechanism"><option>SCRAM-SHA-512</option><option>SCRAM-SHA-256</option></select></Field>
 </>;
 

@@ -1,16 +1,14 @@
 import { useState } from 'preact/hooks';
-import { change, type Config, url, useData } from '../api';
+import { type Config, url, useData } from '../api';
 import { useDesk } from '../desk';
-import { Badge, Dialog, Field, Shown } from '../parts';
+import { Badge, Shown } from '../parts';
 import { useRights } from '../rights';
+import { ConfigDialog } from './config-dialog';
 import { compareConfigs, isCommon } from './config-order';
 
 /** Apache Kafka describes its configs in HTML, of which only the words are shown. */
 const plain = (text = '') => !/<\/?[a-z]+[^>]*>/i.test(text) ? text
   : (new DOMParser().parseFromString(text.replace(/<li\b[^>]*>/gi, '\n• ').replace(/<(p|br)\b[^>]*>/gi, '\n'), 'text/html').body.textContent ?? '').trim();
-
-/** Saving the form unchanged must keep the exact value, so a rounded one is edited as a number. */
-const editable = ({ readable = '', value = '' }: Config) => /^\d/.test(readable) ? readable : value;
 
 /** The configs of a topic, a broker or a group: those set there first, each with what it means, changed in place. */
 export function Configs({ kind, of, hidden }: { kind: 'topic' | 'broker' | 'group'; of: string; hidden?: RegExp }) {
@@ -39,10 +37,8 @@ export function Configs({ kind, of, hidden }: { kind: 'topic' | 'broker' | 'grou
       ))}</ul>
     )}</Shown>
     {configs.data?.some(config => !isShown(config)) && <p><button onClick={() => setShowsAll(true)}>Show all {configs.data.length} configs</button></p>}
-    {edited && <Dialog title={edited.name} action="Save" onClose={close} onSubmit={form => change('configs', { kind, of, name: edited.name, value: form.get('reset') ? null : form.get('value') })}>
+    {edited && <ConfigDialog kind={kind} of={of} config={edited} onClose={close}>
       {edited.documentation && <p class="about">{plain(edited.documentation)}</p>}
-      <Field label="Value" hint={edited.example && `A plain number, or a number with a unit, such as ${edited.example}`}><input name="value" defaultValue={editable(edited)} autofocus autocomplete="off" spellcheck={false} /></Field>
-      {edited.own && <label class="check"><input type="checkbox" name="reset" value="1" /> Remove the override and use the default</label>}
-    </Dialog>}
+    </ConfigDialog>}
   </>;
 }

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import { change, type Group, type Lag, type Member, post, type ResetRow, url, useData } from '../api';
+import { change, type Group, type Lag, type Member, url, useData } from '../api';
 import { Changes } from '../history/changes';
 import { LagChart } from '../history/lag-chart';
 import { useDesk } from '../desk';
@@ -11,6 +11,7 @@ import { Dialog, Field, Figure, Shown } from '../parts';
 import { useRights } from '../rights';
 import { go, Link, topicPath } from '../router';
 import { Table } from '../table';
+import { ResetDialog, ResetWarning } from './reset-dialog';
 import { State } from './groups';
 import { Configs } from './configs';
 import { QueueSection } from './queue';
@@ -51,7 +52,8 @@ export function GroupPage({ id }: { id: string }) {
           <p>The committed offset is {number(deleted.committed)}. Without it, the group's next consumer starts according to <code>auto.offset.reset</code>, and may skip or repeat messages.</p>
         </Dialog>}
         {moved && <Dialog title={`Reset the offset of ${moved.topic}-${moved.partition}`} action="Reset" onClose={close}
-          onSubmit={form => change('group/reset', { id, topic: moved.topic, partition: moved.partition, to: 'offset', value: Number(form.get('value')) })}>
+          onSubmit={form => change('group/reset', { id, topic: moved.topic, partition: moved.partition, to: 'offset', shown: [{ topic: moved.topic, partition: moved.partition, from: moved.committed, to: Number(form.get('value')) }] })}>
+          <ResetWarning group={data} />
           <Field label="New offset" hint={`The end offset is ${number(moved.end)}`}><input name="value" type="number" min="0" max={moved.end} defaultValue={`${moved.committed ?? ''}`} required autofocus /></Field>
         </Dialog>}
         <h2>Partitions</h2>
@@ -87,36 +89,11 @@ function Actions({ group, reload }: { group: Group; reload: () => void }) {
   const { say } = useDesk();
   const { may } = useRights({ group: group.id });
   const [open, setOpen] = useState('');
-  const [to, setTo] = useState('earliest');
-  const [preview, setPreview] = useState<ResetRow[]>();
-  const close = (done?: string) => { setOpen(''); setPreview(undefined); if (done) { say(done); reload(); } };
-  const topics = [...new Set(group.partitions.map(partition => partition.topic))];
-  const isRead = group.members.length > 0;
+  const close = (done?: string) => { setOpen(''); if (done) { say(done); reload(); } };
   return <div class="buttons">
     {may('Read') && <button onClick={() => setOpen('reset')}>Reset offsets</button>}
     {may('Delete') && <button class="danger" onClick={() => setOpen('delete')}>Delete</button>}
-    {open === 'reset' && <Dialog title="Reset offsets" action={preview ? 'Reset' : 'Preview'} onClose={close} onSubmit={async form => {
-      const value = form.get('value');
-      const partition = form.get('partition') ? Number(form.get('partition')) : null;
-      const request = { id: group.id, topic: form.get('topic') || null, partition, to, value: value ? (to === 'time' ? new Date(String(value)).getTime() : Number(value)) : null };
-      if (preview) return change('group/reset', request);
-      setPreview(await post<ResetRow[]>('group/preview', request));
-      return undefined;
-    }}>
-      {isRead && <p class="notice">The group has {count(group.members.length, 'active member')}: {group.members.map(member => member.client).join(', ')}. Stop them before resetting offsets.</p>}
-      <Field label="Reset to"><select name="to" value={to} onChange={event => { setTo(event.currentTarget.value); setPreview(undefined); }}>
-        <option value="earliest">Earliest: consume everything again</option><option value="latest">Latest: skip the remaining messages</option><option value="time">A timestamp</option><option value="offset">An offset</option>
-      </select></Field>
-      {to === 'time' && <Field label="Time"><input name="value" type="datetime-local" required onInput={() => setPreview(undefined)} /></Field>}
-      {to === 'offset' && <Field label="Offset"><input name="value" type="number" min="0" required onInput={() => setPreview(undefined)} /></Field>}
-      <Field label="Topic"><select name="topic" onChange={() => setPreview(undefined)}><option value="">All of the group's topics</option>{topics.map(topic => <option key={topic}>{topic}</option>)}</select></Field>
-      <Field label="Partition" hint="Leave it empty for all partitions.">
-        <input name="partition" type="number" min="0" onInput={() => setPreview(undefined)} />
-      </Field>
-      {preview && <p role="status">This is a preview. Nothing has changed yet.</p>}
-      {preview && <table class="preview"><thead><tr><th>Partition</th><th class="right">Current offset</th><th class="right">New offset</th></tr></thead>
-        <tbody>{preview.map(row => <tr key={`${row.topic}-${row.partition}`}><td>{row.topic}-{row.partition}</td><td class="right">{number(row.from)}</td><td class="right">{number(row.to)}</td></tr>)}</tbody></table>}
-    </Dialog>}
+    {open === 'reset' && <ResetDialog group={group} onClose={close} />}
     {open === 'delete' && <Dialog danger title={`Delete ${group.id}?`} action="Delete" onClose={close} onSubmit={async () => { say(await change('group/delete', { name: group.id })); go('/groups'); return undefined; }}>
       <p>Its committed offsets are deleted too. A new consumer in this group starts according to <code>auto.offset.reset</code>.</p>
     </Dialog>}

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import { type GroupRow, url, useData } from '../api';
+import { type GroupRow, type Groups, url, useData } from '../api';
 import { useRowSelection } from '../bulk/row-selection';
 import { SelectionBar } from '../bulk/selection-bar';
 import { useDesk } from '../desk';
@@ -10,6 +10,7 @@ import { Badge, Shown } from '../parts';
 import { groupPath, Link, topicPath } from '../router';
 import { Table } from '../table';
 import { GroupLag } from './group-lag';
+import { ResetDialog } from './reset-dialog';
 
 /** A group with a problem is never shown in green, whatever its state. */
 export function State({ of, group }: { of: string; group: string }) {
@@ -19,12 +20,13 @@ export function State({ of, group }: { of: string; group: string }) {
 }
 
 export function GroupsPage() {
-  const groups = useData<GroupRow[]>(url('groups'), 3000);
+  const groups = useData<Groups>(url('groups'), 3000);
   const [search, setSearch] = useState('');
   const wanted = search.toLowerCase();
-  const { readOnly } = useDesk();
+  const { readOnly, say } = useDesk();
+  const [isResetting, setResetting] = useState(false);
   const isListed = (group: GroupRow) => group.id.toLowerCase().includes(wanted);
-  const all = groups.data ?? [];
+  const all = groups.data?.groups ?? [];
   const selection = useRowSelection(all.map(group => group.id));
   const candidates = all.filter(group => selection.has(group.id)).map(group => ({
     name: group.id,
@@ -33,9 +35,12 @@ export function GroupsPage() {
   }));
   return <>
     <h1>Groups</h1>
-    <div class="tools"><input type="search" aria-label="Search groups" placeholder="Search groups" value={search} onInput={event => setSearch(event.currentTarget.value)} /></div>
+    <div class="tools"><input type="search" aria-label="Search groups" placeholder="Search groups" value={search} onInput={event => setSearch(event.currentTarget.value)} />
+      {!readOnly && <button onClick={() => setResetting(true)}>Set offsets of a new group</button>}</div>
+    {isResetting && <ResetDialog onClose={done => { setResetting(false); if (done) { say(done); groups.reload(); } }} />}
+    {groups.data?.problem && <p class="notice">{groups.data.problem}</p>}
     <Shown from={groups}>{data => (
-      <Table<GroupRow> label="Groups" rows={data.filter(isListed)} keyOf={group => group.id} sortedBy="Waiting" descending selection={readOnly ? undefined : selection}
+      <Table<GroupRow> label="Groups" rows={data.groups.filter(isListed)} keyOf={group => group.id} sortedBy="Waiting" descending selection={readOnly ? undefined : selection}
         empty={search ? `No group matches "${search}".` : 'There are no consumer groups yet. Start a consumer with a group.id to create one.'} columns={[
           { title: 'Group', by: group => group.id, cell: group => <Link to={groupPath(group.id)}>{group.id}</Link> },
           { title: 'Lag', right: true, by: group => group.lag, cell: group => <GroupLag group={group} /> },

@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { change, type LabNode, type Live, type LiveGroup, url, useData } from '../api';
+import { change, type LabNode, type Live, type LiveGroup, sentence, url, useData } from '../api';
 import { useDesk } from '../desk';
 import { ClusterEvents } from '../findings/event-lists';
 import { Fitted } from '../fitted';
@@ -10,6 +10,7 @@ import { hear } from '../shared';
 import { Table } from '../table';
 import { State } from './groups';
 import { ReplicaCell } from './replica-cell';
+import { noTopics } from './topic-table';
 
 /** What `ottla lab` printed behind the address; kept for this tab. */
 function labToken() {
@@ -46,21 +47,26 @@ function Lab() {
     addEventListener('hashchange', labToken);
     return () => removeEventListener('hashchange', labToken);
   }, []);
+  // The buttons change with a node's state, so a second click would undo or repeat the first.
+  const [busy, setBusy] = useState<number[]>([]);
   const act = async (action: string, node: number) => {
-    try { say(await change('lab', { token: labToken(), action, node })); } catch (fault) { say((fault as Error).message); }
+    if (busy.includes(node)) return;
+    setBusy(known => [...known, node]);
+    try { say(await change('lab', { token: labToken(), action, node })); } catch (fault) { say(sentence(fault)); }
     nodes.reload();
+    setTimeout(() => setBusy(known => known.filter(id => id !== node)), 1500);
   };
   if (!nodes.data?.length) return null;
   return <ul class="lab" aria-label="Lab nodes">{nodes.data.map(node => (
     <li key={node.id}>
       <strong>Node {node.id}</strong><Badge tone={labStates[node.state].tone}>{node.state}</Badge>
       <div class="buttons">{labStates[node.state].actions.map(action => (
-        <button key={action} aria-label={`${action} node ${node.id}`} onClick={() => act(action, node.id)}>{labelOf(action)}</button>
+        <button key={action} aria-label={`${action} node ${node.id}`} aria-disabled={busy.includes(node.id)} onClick={() => act(action, node.id)}>{labelOf(action)}</button>
       ))}</div>
     </li>
   ))}<li>
     <Link to="/balance">Balance</Link>
-    <div class="buttons"><button onClick={() => act('add', 0)}>Add node</button></div>
+    <div class="buttons"><button aria-disabled={busy.includes(0)} onClick={() => act('add', 0)}>Add node</button></div>
   </li></ul>;
 }
 
@@ -85,7 +91,7 @@ export function LivePage() {
   const partitions = live?.partitions.filter(partition => partition.topic.toLowerCase().includes(wanted)) ?? [];
   const seen = new Set(live?.partitions.flatMap(partition => partition.replicas));
   const brokers = [...new Set([...seen, ...live?.brokers ?? []])].toSorted((a, b) => a - b);
-  const { outage } = useDesk();
+  const { outage, overview } = useDesk();
   const isOffline = (id: number) => !live?.brokers.includes(id) || !!outage?.downNodes.includes(id);
   const isStale = !!(outage || problem || live?.problem);
   const seconds = live && before.current ? Math.max(0.5, (live.at - before.current.at) / 1000) : 1;
@@ -101,17 +107,17 @@ export function LivePage() {
       setSearch(event.currentTarget.value);
       go(event.currentTarget.value ? `/live?${new URLSearchParams({ topic: event.currentTarget.value })}` : '/live', true);
     }} /></div>
-    {!live ? !problem && <Asking /> : live.partitions.length === 0 ? <div class="empty">There are no topics yet. <Link to="/topics">Create a topic</Link> first.</div>
+    {!live ? !problem && <Asking /> : live.partitions.length === 0 ? <div class="empty">{noTopics(overview.data?.user)} <Link to="/topics">Create a topic</Link> first.</div>
       : partitions.length === 0 ? <div class="empty">{asked === wanted ? `No topic matches "${search}".` : 'Searching…'}</div> : <>
       <div class="scroll" tabIndex={0} role="region" aria-label="Replicas by broker">
         <table class="live">
-          <thead><tr><th>Partition</th>{brokers.map(id => <th key={id} class={isOffline(id) ? 'down' : 'up'}>Broker {id}{id === live.controller && <Badge tone="quiet">controller</Badge>}{isOffline(id) && <Badge tone="bad">offline</Badge>}</th>)}<th class="right">Messages/s</th></tr></thead>
+          <thead><tr><th>Partition</th>{brokers.map(id => <th key={id} class={isOffline(id) || live.problem ? 'down' : 'up'}>Broker {id}{id === live.controller && !live.problem && <Badge tone="quiet">controller</Badge>}{isOffline(id) && <Badge tone="bad">offline</Badge>}</th>)}<th class="right">Messages/s</th></tr></thead>
           <tbody>{partitions.map(partition => {
             const id = `${partition.topic}-${partition.index}`;
             const perSecond = rate(id, partition.end);
             return <tr key={id}>
               <td><Fitted><Link to={topicPath(partition.topic, 'partitions')}>{shortenNames(id)}</Link></Fitted></td>
-              {brokers.map(broker => <ReplicaCell key={broker} partition={partition} broker={broker} isOffline={isOffline(broker)} isStale={isStale} />)}
+              {brokers.map(broker => <ReplicaCell key={broker} partition={partition} broker={broker} isOffline={isOffline(broker)} isSilent={!!live.problem} isStale={isStale} />)}
               <td class={`right ${perSecond > 0 ? 'flows' : ''}`}>{partition.end === undefined ? '–' : number(perSecond)}</td>
             </tr>;
           })}</tbody>

@@ -1,8 +1,9 @@
 import { useState } from 'preact/hooks';
-import { change, type Partition, type PlanRow, post } from '../api';
+import { change, type Partition, type PlanRow, post, sentence } from '../api';
 import { useDesk } from '../desk';
 import { bytes, count, number } from '../format';
 import { Badge, Dialog, Field } from '../parts';
+import { usePreview } from '../preview';
 import { useRights } from '../rights';
 import { Link } from '../router';
 import { Table } from '../table';
@@ -13,13 +14,13 @@ const Replicas = ({ of: { replicas, isr, move } }: { of: Partition }) => <span c
 })}</span>;
 
 /** A topic's partitions: who leads, who has copies, and how to change that. */
-export function Partitions({ topic, partitions, reload }: { topic: string; partitions: Partition[]; reload: () => void }) {
+export function Partitions({ topic, replicationFactor, partitions, reload }: { topic: string; replicationFactor: number; partitions: Partition[]; reload: () => void }) {
   const { say, outage } = useDesk();
   const readOnly = !useRights().mayChange('Alter');
   const isUp = (id: number) => id >= 0 && !outage?.downNodes.includes(id);
   const [isPlanning, setPlanning] = useState(false);
   const act = async (path: string) => {
-    try { say(await change(path, { name: topic })); } catch (fault) { say((fault as Error).message); }
+    try { say(await change(path, { name: topic })); } catch (fault) { say(sentence(fault)); }
     reload();
   };
   const moving = partitions.filter(partition => partition.move);
@@ -41,7 +42,7 @@ export function Partitions({ topic, partitions, reload }: { topic: string; parti
       { title: 'End offset', right: true, by: partition => partition.end, cell: partition => number(partition.end) },
       { title: 'Size', right: true, by: partition => partition.bytes, cell: partition => bytes(partition.bytes) },
     ]} />
-    {isPlanning && <Moving topic={topic} partitions={partitions} onClose={done => { setPlanning(false); if (done) { say(done); reload(); } }} />}
+    {isPlanning && <Moving topic={topic} replicationFactor={replicationFactor} partitions={partitions} onClose={done => { setPlanning(false); if (done) { say(done); reload(); } }} />}
   </>;
 }
 
@@ -56,22 +57,23 @@ function Progress({ of, onCancel }: { of: Partition[]; onCancel?: () => void }) 
   </div>;
 }
 
-function Moving({ topic, partitions, onClose }: { topic: string; partitions: Partition[]; onClose: (done?: string) => void }) {
+function Moving({ topic, replicationFactor, partitions, onClose }: { topic: string; replicationFactor: number; partitions: Partition[]; onClose: (done?: string) => void }) {
   const { overview } = useDesk();
-  const [plan, setPlan] = useState<PlanRow[]>();
+  const { shown: plan, discard, load, apply } = usePreview<PlanRow[]>();
+  const moving = partitions.filter(partition => partition.move).length;
   const brokers = overview.data?.brokers.filter(broker => !broker.isFenced) ?? [];
   const size = new Map(partitions.map(partition => [partition.index, partition.bytes ?? 0]));
   const copies = plan?.map(row => ({ partition: row.partition, count: row.to.filter(id => !row.from.includes(id)).length })) ?? [];
   return <Dialog title={`Reassign the partitions of ${topic}`} action={plan?.length ? 'Reassign' : 'Preview'} onClose={onClose} onSubmit={async form => {
-    if (plan?.length) return change('topic/move', { name: topic, targets: plan.map(row => ({ partition: row.partition, replicas: row.to })) });
-    setPlan(await post<PlanRow[]>('topic/plan', { name: topic, brokers: form.getAll('broker').map(Number), replicas: Number(form.get('replicas')) }));
-    return undefined;
+    if (plan?.length) return apply(change('topic/move', { name: topic, targets: plan.map(row => ({ partition: row.partition, from: row.from, replicas: row.to })) }));
+    return load(post<PlanRow[]>('topic/plan', { name: topic, brokers: form.getAll('broker').map(Number), replicas: Number(form.get('replicas')) }));
   }}>
-    <fieldset onChange={() => setPlan(undefined)}>
+    {moving > 0 && <p class="notice">A reassignment of {count(moving, 'partition')} is in progress. The plan starts from its result, and replaces it where they differ.</p>}
+    <fieldset onChange={discard}>
       <legend>Target brokers</legend>
       {brokers.map(broker => <label key={broker.id} class="check"><input type="checkbox" name="broker" value={broker.id} defaultChecked /> {broker.id}{broker.rack && ` (${broker.rack})`}</label>)}
     </fieldset>
-    <Field label="Replication factor"><input name="replicas" type="number" min="1" max={brokers.length} defaultValue={partitions[0]?.replicas.length ?? 1} required onInput={() => setPlan(undefined)} /></Field>
+    <Field label="Replication factor"><input name="replicas" type="number" min="1" max={brokers.length} defaultValue={replicationFactor} required onInput={discard} /></Field>
     <div role="status">
       {plan?.length === 0 && <p>No change is needed: replicas and leaders are already balanced.</p>}
       {plan && plan.length > 0 && <>

@@ -1,4 +1,4 @@
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import type { RecordLine } from '../api';
 import { currentPath } from '../base';
 import { useDesk } from '../desk';
@@ -18,7 +18,8 @@ import { SchemaDialog } from '../messages/schema-dialog';
 import { loadSchemas } from '../messages/schemas';
 import { SearchForm } from '../messages/search-form';
 import { useSelection } from '../messages/selection';
-import { go } from '../router';
+import { withTimeZones } from '../messages/time';
+import { go, useAddress } from '../router';
 import { type Query, type Search, useRecords } from '../search';
 import '../messages/messages.css';
 
@@ -54,7 +55,16 @@ export function Records({ topic, partitions }: { topic: string; partitions: numb
   const isLive = search.from === 'end';
   const isTailing = isLive && isReading;
 
-  const run = (wanted: Search) => {
+  // Back and the tab's link change the address without a search.
+  useEffect(() => {
+    const wanted = searchFromAddress();
+    if (JSON.stringify(wanted) === JSON.stringify(search)) return;
+    setDraft(wanted);
+    setQuery({ search: wanted, schemas: loadSchemas(topic), cursors: [] });
+  }, [useAddress()]);
+
+  const run = (typed: Search) => {
+    const wanted = { ...typed, filter: withTimeZones(typed.filter) };
     go(`${currentPath()}?${new URLSearchParams(Object.entries(wanted).filter(([, value]) => value))}`, true);
     setDraft(wanted);
     setQuery({ search: wanted, schemas: loadSchemas(topic), cursors: [] });
@@ -67,6 +77,10 @@ export function Records({ topic, partitions }: { topic: string; partitions: numb
   const produce = (like?: RecordLine) => {
     setTemplate(like);
     setDialog('produce');
+  };
+  const openExport = () => {
+    if (draft.filter !== search.filter) run({ ...search, filter: draft.filter });
+    setDialog('export');
   };
   const close = (done?: string) => {
     setDialog(undefined);
@@ -94,7 +108,7 @@ export function Records({ topic, partitions }: { topic: string; partitions: numb
       <button type="button" class="small" onClick={() => setDialog('schema')}>
         {schemas.schema || schemas.keySchema ? 'Change schema' : 'Set schema'}
       </button>
-      {!isLive && <button type="button" class="small" onClick={() => setDialog('export')}>Export</button>}
+      {!isLive && <button type="button" class="small" onClick={openExport}>Export</button>}
       {!isConsoleReadOnly && <button type="button" class="small" aria-pressed={selection.isActive}
         onClick={selection.isActive ? selection.stop : selection.start}>Select</button>}
       {selection.isActive && <>

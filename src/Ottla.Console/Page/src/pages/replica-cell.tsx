@@ -4,13 +4,16 @@ interface Props {
   partition: LivePartition;
   broker: number;
   isOffline: boolean;
+  /** No broker has responded. */
+  isSilent: boolean;
   /** The metadata may be out of date, so no replica is shown as healthy. */
   isStale: boolean;
 }
 
-function stateOf({ partition, broker, isOffline, isStale }: Props) {
+function stateOf({ partition, broker, isOffline, isSilent, isStale }: Props) {
   if (isOffline) return ['behind', 'offline'];
-  if (partition.leader === broker && partition.end === undefined) return ['behind', 'no response'];
+  if (isSilent || (partition.leader === broker && partition.end === undefined)) return ['behind', 'no response'];
+  if (partition.adding?.includes(broker)) return ['adding', 'copying'];
   if (!partition.isr.includes(broker)) return ['behind', 'out of sync'];
   if (isStale) return ['stale', partition.leader === broker ? 'was leader' : 'was in ISR'];
   return partition.leader === broker ? ['leader', 'leader'] : ['in-sync', 'in ISR'];

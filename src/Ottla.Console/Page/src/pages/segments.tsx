@@ -3,7 +3,8 @@ import { bytes, duration, number, when } from '../format';
 import { Shown } from '../parts';
 import { Table } from '../table';
 
-function goes({ due, bytes: size }: Segment) {
+function goes({ due, isDueUnknown, bytes: size }: Segment) {
+  if (isDueUnknown) return 'unknown';
   if (due === undefined) return 'no time limit';
   const left = due - Date.now();
   if (left <= 0) return 'at the next retention check';

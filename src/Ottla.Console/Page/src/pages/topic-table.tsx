@@ -27,8 +27,11 @@ function state(topic: TopicRow, hasQuorum: boolean) {
   return <FindingMark kind="topic" name={topic.name}><Badge tone="good">in sync</Badge></FindingMark>;
 }
 
+/** Brokers leave out the topics that a user may not describe, without saying so. */
+export const noTopics = (user?: string) => user ? 'There are no topics that you may describe.' : 'There are no topics yet.';
+
 export function TopicTable({ topics, search, selection }: { topics: TopicRow[]; search: string; selection?: RowSelection }) {
-  const { outage } = useDesk();
+  const { outage, overview } = useDesk();
   const [requested, setRequested] = useState(search);
   useEffect(() => {
     const timer = setTimeout(() => setRequested(search), 300);
@@ -47,7 +50,7 @@ export function TopicTable({ topics, search, selection }: { topics: TopicRow[]; 
       Message counts and retention are shown for {number(DetailsMax)} topics. Search to see them for the others.
     </p>}
     <Table<TopicRow> label="Topics" rows={topics} keyOf={topic => topic.name} sortedBy="Topic" selection={selection}
-      empty={search ? `No topic matches "${search}".` : 'There are no topics yet.'}
+      empty={search ? `No topic matches "${search}".` : noTopics(overview.data?.user)}
       columns={[
         { title: 'Topic', by: topic => topic.name, cell: nameOf },
         { title: 'Messages', right: true, by: topic => of(topic)?.messages, cell: topic => number(of(topic)?.messages) },

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import { change, get, type HangingTransaction, type Transaction, type Transactions, url, useData } from '../api';
+import { change, get, type HangingTransaction, sentence, type Transaction, type Transactions, url, useData } from '../api';
 import { useDesk } from '../desk';
 import { count, duration, number, when } from '../format';
 import { Badge, Dialog, Shown } from '../parts';
@@ -32,7 +32,7 @@ export function TransactionsPage() {
       {data.left > 0 && <p class="lead">{count(data.left, 'more open transaction')} not shown. To list all: ottla transactions --bootstrap-server HOST:PORT list</p>}
     </>}</Shown>
     <Hanging />
-    {ended && <Dialog danger title={`Abort the transaction of ${ended.id}?`} action="Abort" onClose={done => { setEnded(undefined); if (done) { say(done); transactions.reload(); } }} onSubmit={() => change('transaction/abort', { name: ended.id })}>
+    {ended && <Dialog danger title={`Abort the transaction of ${ended.id}?`} action="Abort" onClose={done => { setEnded(undefined); if (done) { say(done); transactions.reload(); } }} onSubmit={() => change('transaction/abort', { name: ended.id, producer: ended.producer, epoch: ended.epoch, start: ended.start })}>
       <p>Consumers with read_committed skip its messages. Its producer is fenced, so the application must create a new one.</p>
     </Dialog>}
   </>;
@@ -48,13 +48,11 @@ function Hanging() {
   const look = async () => {
     setBusy(true);
     setProblem('');
-    try { setFound(await get(url('transactions/hanging'))); } catch (fault) { setProblem((fault as Error).message); }
+    try { setFound(await get(url('transactions/hanging'))); } catch (fault) { setProblem(sentence(fault)); }
     setBusy(false);
   };
-  const abort = async ({ topic, partition, producer, start }: HangingTransaction) => {
-    try { say(await change('transactions/hanging/abort', { topic, partition, producer, start })); } catch (fault) { say((fault as Error).message); }
-    await look();
-  };
+  const [aborted, setAborted] = useState<HangingTransaction>();
+  const close = (done?: string) => { setAborted(undefined); if (done) { say(done); void look(); } };
   return <>
     <h2>Hanging</h2>
     <p class="lead">A hanging transaction is open in a partition, but no coordinator will complete it. It blocks consumers with read_committed.</p>
@@ -74,7 +72,10 @@ function Hanging() {
       { title: 'Start offset', right: true, wide: true, by: row => row.start, cell: row => number(row.start) },
       { title: 'Last message', right: true, by: row => row.last, cell: row => when(row.last) },
       { title: 'Producer', right: true, wide: true, by: row => row.producer, cell: row => `${row.producer}, epoch ${row.epoch}` },
-      ...readOnly ? [] : [{ title: 'Action', right: true, cell: (row: HangingTransaction) => <button class="danger small" aria-label={`Abort the transaction in ${row.topic}-${row.partition}`} onClick={() => abort(row)}>Abort</button> }],
+      ...readOnly ? [] : [{ title: 'Action', right: true, cell: (row: HangingTransaction) => <button class="danger small" aria-label={`Abort the transaction in ${row.topic}-${row.partition}`} onClick={() => setAborted(row)}>Abort</button> }],
     ]} />}
+    {aborted && <Dialog danger title={`Abort the transaction in ${aborted.topic}-${aborted.partition}?`} action="Abort" onClose={close} onSubmit={() => change('transactions/hanging/abort', aborted)}>
+      <p>Consumers with read_committed skip the messages that producer {aborted.producer} has written there from offset {number(aborted.start)}. This cannot be undone.</p>
+    </Dialog>}
   </>;
 }

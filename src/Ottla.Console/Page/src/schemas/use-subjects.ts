@@ -1,14 +1,15 @@
 import { useEffect, useState } from 'preact/hooks';
-import { get, url } from '../api';
+import { get, sentence, url } from '../api';
 import type { Subjects } from './types';
 
-/** The names of the registry's subjects. The list is empty while it loads, and without a registry. */
-export function useSubjects(): string[] {
-  const [subjects, setSubjects] = useState<string[]>([]);
-  useEffect(() => {
-    const abort = new AbortController();
-    get<Subjects>(url('subjects'), abort.signal).then(found => setSubjects(found.subjects), () => {});
-    return () => abort.abort();
-  }, []);
-  return subjects;
+/** The names of the registry's subjects, or why they are unknown. It is empty while they load. */
+export interface SubjectList { names?: string[]; problem?: string }
+
+/** Loads the subjects once. Without a registry, the list of names is empty. */
+export function useSubjects(): SubjectList & { loading: Promise<SubjectList> } {
+  const [list, setList] = useState<SubjectList>({});
+  const [loading] = useState<Promise<SubjectList>>(() => get<Subjects>(url('subjects'))
+    .then(found => ({ names: found.subjects }), fault => ({ problem: sentence(fault) })));
+  useEffect(() => void loading.then(setList), []);
+  return { ...list, loading };
 }
