@@ -1,5 +1,6 @@
 using Microsoft.Playwright;
 using Ottla.Client.Admin;
+using Ottla.Client.Producing;
 using Ottla.Protocol.Primitives;
 using Ottla.Testing;
 using Ottla.Web;
@@ -102,9 +103,23 @@ public sealed class PartialResultTests(ConsoleInBrowser console) : IClassFixture
     public async Task A_move_in_progress_keeps_the_replication_factor_and_is_no_failure()
     {
         Assert.SkipUnless(ConsoleInBrowser.HasBrowser, ConsoleInBrowser.WithoutBrowser);
-        await Create("moved", [1, 2]);
-        // The new replica cannot catch up while its broker is stopped.
-        await _kafka.GetBroker(3).StopAsync();
+        var throttled = new Dictionary<string, string?> { ["follower.replication.throttled.replicas"] = "0:3" };
+        await _cluster.Create(
+            new NewTopic("moved")
+            {
+                Assignment =
+                [
+                    [1, 2],
+                ],
+                Configs = throttled,
+            }
+        );
+        await _cluster.Send([.. Enumerable.Repeat(new ProducerRecord("moved") { Value = new byte[512 << 10] }, 16)]);
+        var rate = new ConfigChange("follower.replication.throttled.rate", ConfigOperation.Set, "1");
+        var broker = new ConfigResource(ConfigResourceType.Broker, "3");
+        await _cluster.Admin.AlterConfigs(
+            new Dictionary<ConfigResource, IReadOnlyList<ConfigChange>> { [broker] = [rate] }
+        );
         await _cluster.Admin.Replicas.Reassign(
             new Dictionary<TopicPartition, IReadOnlyList<int>?> { [new("moved", 0)] = [1, 3] },
             mayChangeFactor: true
@@ -115,8 +130,6 @@ public sealed class PartialResultTests(ConsoleInBrowser console) : IClassFixture
         await Expect(page.Input("Replication factor")).ToHaveValueAsync("2");
         await page.Modal().Shows("A reassignment of 1 partition is in progress.");
 
-        _kafka.Faults.DelayNext("Fetch", Timeout.InfiniteTimeSpan, int.MaxValue, topic: "moved");
-        await _kafka.GetBroker(3).StartAsync();
         await page.GotoAsync("/live?topic=moved");
         await page.Locator(".cell.adding").Shows("copying");
     }
