@@ -17,7 +17,6 @@ using Ottla.Log.Directories;
 using Ottla.Log.Handles;
 using Ottla.Protocol.Primitives;
 using Ottla.Races.Scheduling;
-using Ottla.Runtime;
 using Ottla.Runtime.Capacity;
 using Ottla.Runtime.Files;
 using Ottla.Runtime.Platform;
