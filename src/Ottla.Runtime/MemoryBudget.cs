@@ -21,6 +21,11 @@ public readonly record struct MemoryBudget(long HeapBytes)
     /// </summary>
     public long SharedBytes => HeapBytes / 3 * 2;
 
+    /// <summary>
+    /// Large buffers take turns earlier, because in a small heap the pools' spare buffers can take the whole rest.
+    /// </summary>
+    public long ConcurrentLoanBytes => HeapBytes / 2;
+
     /// <summary>Beyond this use, even a connection is refused.</summary>
     public long LastingBytes => HeapBytes / 8 * 7;
 

@@ -51,6 +51,8 @@ public sealed class MemoryLedger(MemoryBudget budget, TimeProvider time, ILogger
         }
     }
 
+    private long UsedBytes => LastingBytes + Volatile.Read(ref _lentBytes);
+
     /// <summary>For a log or a test outside a node.</summary>
     public static MemoryLedger CreateUnlimited(TimeProvider time) =>
         new(MemoryBudget.Unlimited, time, NullLogger.Instance);
@@ -70,7 +72,7 @@ public sealed class MemoryLedger(MemoryBudget budget, TimeProvider time, ILogger
         return share;
     }
 
-    public bool HasRoomFor(long bytes) => LastingBytes + Volatile.Read(ref _lentBytes) + bytes <= budget.SharedBytes;
+    public bool HasRoomFor(long bytes) => UsedBytes + bytes <= budget.SharedBytes;
 
     /// <summary>Connections come before everything optional, so only a nearly full heap refuses one.</summary>
     public bool HasRoomForConnection(int bytes) => LastingBytes + bytes <= budget.LastingBytes;
@@ -130,12 +132,14 @@ public sealed class MemoryLedger(MemoryBudget budget, TimeProvider time, ILogger
     /// <summary>The caller must hold the lock.</summary>
     private void ServeWaiters()
     {
-        while (_waiting.First?.Value is { } first && (!ExpectsRepayment() || HasRoomFor(first.Bytes)))
+        while (_waiting.First?.Value is { } first && (!ExpectsRepayment() || FitsBesideOthers(first)))
         {
             _waiting.RemoveFirst();
             Grant(first);
         }
     }
+
+    private bool FitsBesideOthers(Loan loan) => UsedBytes + loan.Bytes <= budget.ConcurrentLoanBytes;
 
     private void Grant(Loan loan)
     {

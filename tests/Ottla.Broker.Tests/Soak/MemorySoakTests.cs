@@ -49,7 +49,8 @@ public sealed class MemorySoakTests(ITestOutputHelper output)
             loads.Disconnect();
         }
 
-        Assert.DoesNotContain(cluster.Output.Split('\n'), line => line.Contains("heap has no room"));
+        var refusals = cluster.Output.Split('\n').Where(line => line.Contains("heap has no room")).ToList();
+        Assert.True(refusals.Count == 0, string.Join('\n', refusals));
         Assert.False(cluster.Output.Contains("Internal error", StringComparison.Ordinal), cluster.Output);
     }
 

@@ -3,7 +3,7 @@ using Ottla.Runtime.Capacity;
 
 namespace Ottla.Runtime.Tests.Capacity;
 
-/// <summary>The heap has 960 bytes, so the budget has 640.</summary>
+/// <summary>The heap has 960 bytes, so the budget has 640, and loans take turns above 480.</summary>
 public sealed class MemoryLedgerTests
 {
     private readonly ManualTime _time = new();
@@ -66,13 +66,13 @@ public sealed class MemoryLedgerTests
         using var cancellation = new CancellationTokenSource();
         await Borrow(400, MemoryUse.LargeRequests);
         var cancelled = _memory.Borrow(400, MemoryUse.TimeLookups, cancellation.Token).AsTask();
-        var next = Borrow(200, MemoryUse.TimeLookups);
+        var next = Borrow(80, MemoryUse.TimeLookups);
 
         await cancellation.CancelAsync();
 
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cancelled);
         await next.WaitAsync(TestWait.Timeout);
-        Assert.True(_memory.HasRoomFor(40));
+        Assert.True(_memory.HasRoomFor(160));
     }
 
     [Fact]
