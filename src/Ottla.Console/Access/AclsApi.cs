@@ -29,6 +29,24 @@ internal sealed class AclsApi(ConsoleCluster cluster)
         AclEntry.Any
     );
 
+    /// <summary>The operations that brokers check on a type of resource, besides All.</summary>
+    private static readonly Dictionary<string, string[]> _operations = new()
+    {
+        ["Topic"] = ["Read", "Write", "Create", "Delete", "Alter", "Describe", "DescribeConfigs", "AlterConfigs"],
+        ["Group"] = ["Read", "Delete", "Describe", "DescribeConfigs", "AlterConfigs"],
+        ["TransactionalId"] = ["Write", "Describe", "TwoPhaseCommit"],
+        ["Cluster"] =
+        [
+            "Create",
+            "Alter",
+            "Describe",
+            "ClusterAction",
+            "DescribeConfigs",
+            "AlterConfigs",
+            "IdempotentWrite",
+        ],
+    };
+
     public Task<Listing<AclRow>> List(HttpRequest request, CancellationToken cancellation) =>
         Listing.Of(ListAll(cancellation));
 
@@ -67,25 +85,40 @@ internal sealed class AclsApi(ConsoleCluster cluster)
             return "The host must be an IP address such as 127.0.0.1, or * for all. Names and patterns never match.";
         if (name != "*" && name.EndsWith('*'))
             return "Principals have no patterns. Name one user, or all users with User:*.";
-        var isWildcard = acl is { Name: "*", Pattern: nameof(AclPatternType.Literal) };
-        if (isWildcard || !acl.Name.Contains('*', StringComparison.Ordinal))
-            return null;
-        return "Only the literal name * is a wildcard. To match the beginning of names, enter it without * and select Prefixed.";
+        if (name.Contains("User:", StringComparison.Ordinal))
+            return "An ACL has one principal, with its type written once, such as User:alice.";
+        return ExplainIneffectiveResource(acl);
     }
 
-    /// <summary>Brokers match no client to a name, or to an IPv4 address in a short form such as 127.1.</summary>
+    private static string? ExplainIneffectiveResource(AclRow acl)
+    {
+        var isChecked = !_operations.TryGetValue(acl.Type, out var operations) || operations.Contains(acl.Operation);
+        if (!isChecked && acl.Operation != nameof(AclOperation.All))
+            return $"A {acl.Type} has no operation {acl.Operation}. Choose one of {string.Join(", ", operations!)}.";
+        if (acl is { Name: "*", Pattern: nameof(AclPatternType.Literal) })
+            return null;
+        if (acl.Name.Contains('*', StringComparison.Ordinal))
+            return "Only the literal name * is a wildcard. To match the beginning of names, enter it without * and select Prefixed.";
+        if (acl.Type == nameof(AclResourceType.Topic) && acl.Name.AsSpan().ContainsAny(", ;"))
+            return "An ACL names one topic or prefix, without spaces. Add an ACL for each.";
+        return null;
+    }
+
+    /// <summary>Brokers match no client to a name, to 0.0.0.0, or to a short form such as 127.1.</summary>
     private static bool IsHostPattern(string host)
     {
         var parts = host.Split('/');
         if (!IPAddress.TryParse(parts[0], out var address))
             return host == "*";
         var isCanonical = address.AddressFamily == AddressFamily.InterNetworkV6 || address.ToString() == parts[0];
-        return isCanonical && (parts.Length == 1 || IPNetwork.TryParse(host, out _));
+        var isUnspecified = address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
+        return isCanonical && (parts.Length == 1 ? !isUnspecified : IPNetwork.TryParse(host, out _));
     }
 
     private static string FormatAcl(AclRow acl) =>
         $"{acl.Principal} {(acl.Permission == nameof(AclPermission.Deny) ? "may not" : "may")} {acl.Operation} "
-        + $"{acl.Type} {acl.Name}{(acl.Pattern == nameof(AclPatternType.Prefixed) ? "..." : "")}";
+        + $"{acl.Type} {acl.Name}{(acl.Pattern == nameof(AclPatternType.Prefixed) ? "..." : "")}"
+        + (acl.Host == "*" ? "" : $" from {acl.Host}");
 
     private static Acl ToAcl(AclRow acl) =>
         new(

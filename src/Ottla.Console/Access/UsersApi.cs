@@ -49,9 +49,10 @@ internal sealed class UsersApi(ConsoleCluster cluster)
         var credentials = await cluster.Admin.Scram.Describe(user.Name, cancellation).ConfigureAwait(false);
         if (credentials.Count == 0)
             throw new RefusedException($"User {user.Name} has no credentials.");
-        await cluster
-            .Admin.Scram.Alter(user.Name, [], [.. credentials.Select(credential => credential.Mechanism)], cancellation)
-            .ConfigureAwait(false);
+
+        // Kafka refuses a request that names a user twice.
+        foreach (var credential in credentials)
+            await cluster.Admin.Scram.Alter(user.Name, [], [credential.Mechanism], cancellation).ConfigureAwait(false);
         return $"Deleted the credentials of user {user.Name}.";
     }
 

@@ -21,7 +21,15 @@ internal sealed record ResetRequest(
 );
 
 /// <param name="Note">Why the new offset is not the requested one, or null.</param>
-internal sealed record ResetRow(string Topic, int Partition, long? From, long To, string? Note = null);
+/// <param name="TopicId">A topic that was created again under the same name has other records.</param>
+internal sealed record ResetRow(
+    string Topic,
+    int Partition,
+    long? From,
+    long To,
+    string? Note = null,
+    string? TopicId = null
+);
 
 /// <summary>Resets a group's offsets. The preview moves a target outside the log to its start or end.</summary>
 /// <remarks>
@@ -49,12 +57,14 @@ internal sealed class GroupResetApi(ConsoleCluster cluster)
                 $"No partition matches. Choose an existing topic and partition for group {request.Id}."
             );
 
+        var topicIds = await TopicIds(partitions.Select(found => found.Topic), cancellation).ConfigureAwait(false);
         var targets = CompleteOffsetReader.Create(cluster, Advice, cancellation);
+        HashSet<TopicPartition> endedEarlier = [];
         var finding = request.To switch
         {
             "earliest" => targets.Earliest(partitions),
             "latest" => targets.Latest(partitions),
-            "time" => targets.AtTime(partitions, RequiredValue(request)),
+            "time" => targets.AtTime(partitions, RequiredValue(request), ended => endedEarlier.Add(ended)),
             "offset" => targets.Nearest(partitions.ToDictionary(partition => partition, _ => RequiredValue(request))),
             _ => throw new RefusedException("The reset target must be earliest, latest, time or offset."),
         };
@@ -65,7 +75,10 @@ internal sealed class GroupResetApi(ConsoleCluster cluster)
         {
             var offset = offsets[partition].Value;
             var note = request.To == "offset" ? ExplainClamping(partition, RequiredValue(request), offset) : null;
-            return new ResetRow(partition.Topic, partition.Partition, CommittedOffset(group, partition), offset, note);
+            if (endedEarlier.Contains(partition))
+                note = $"{partition} has no message since that time, so the new offset is its end.";
+            var (from, topicId) = (CommittedOffset(group, partition), topicIds.GetValueOrDefault(partition.Topic));
+            return new ResetRow(partition.Topic, partition.Partition, from, offset, note, topicId);
         }
     }
 
@@ -83,7 +96,7 @@ internal sealed class GroupResetApi(ConsoleCluster cluster)
 
         ThrowIfPositionsAreUnknown(request, group);
         var rows = request.Shown ?? await PlanReset(request, group, cancellation).ConfigureAwait(false);
-        if (request.Shown is null && Array.Find(rows, row => row.Note is not null) is { } clamped)
+        if (request is { Shown: null, To: "offset" } && Array.Find(rows, row => row.Note is not null) is { } clamped)
             throw RefusedException.Conflict($"{clamped.Note} Nothing was changed.");
         var offsets = await Verify(rows, group, cancellation).ConfigureAwait(false);
         await _groupLookup.AlterOffsets(request.Id, group, offsets, cancellation).ConfigureAwait(false);
@@ -99,9 +112,14 @@ internal sealed class GroupResetApi(ConsoleCluster cluster)
     {
         if (rows.Length == 0)
             throw new RefusedException("The reset has no partitions.");
+        var topicIds = await TopicIds(rows.Select(row => row.Topic), cancellation).ConfigureAwait(false);
         var wanted = new Dictionary<TopicPartition, long>();
         foreach (var row in rows)
         {
+            if (row.TopicId is { } shownId && topicIds.GetValueOrDefault(row.Topic, shownId) != shownId)
+                throw RefusedException.Conflict(
+                    $"Topic {row.Topic} was created again since the preview. Nothing was reset."
+                );
             var partition = new TopicPartition(row.Topic, row.Partition);
             if (CommittedOffset(group, partition) != row.From)
                 throw RefusedException.Conflict(
@@ -122,6 +140,16 @@ internal sealed class GroupResetApi(ConsoleCluster cluster)
         }
 
         return wanted.ToDictionary(entry => entry.Key, entry => new Offset(entry.Value));
+    }
+
+    private async Task<Dictionary<string, string>> TopicIds(IEnumerable<string> names, CancellationToken cancellation)
+    {
+        var described = await cluster
+            .Admin.DescribeTopics([.. names.Distinct()], cancellation: cancellation)
+            .ConfigureAwait(false);
+        return described
+            .Where(topic => topic.Error == ErrorCode.None)
+            .ToDictionary(topic => topic.Name, topic => topic.Id.ToString());
     }
 
     /// <summary>A group that has never committed does not exist yet. Its first offsets create it.</summary>

@@ -197,6 +197,7 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
 
         // Encode all records before sending any, so that nothing is produced if one does not match its schema.
         List<ProducerRecord> records = [];
+        var remark = "";
         foreach (var (index, record) in request.Records.Index())
         {
             var chosenPartition = request.Partition;
@@ -221,16 +222,20 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
             }
 
             // A key with a schema may have been stored with any of its versions.
-            var exactKey = string.IsNullOrEmpty(request.KeySubject)
-                ? ExactKey.OfBytes(encoded.Key!.Value.ToArray())
-                : ExactKey.OfText(key);
+            var asEncoded = ExactKey.OfBytes(encoded.Key!.Value.ToArray());
+            ExactKey[] spellings = string.IsNullOrEmpty(request.KeySubject)
+                ? [asEncoded]
+                : [asEncoded, ExactKey.OfText(key)];
             var decoder = DecodingChoices.CreateDecoder(FormCollection.Empty, schemaRegistry.Client);
-            records.AddRange(
-                await _tombstones.Place(encoded, exactKey, described[0], decoder, cancellation).ConfigureAwait(false)
-            );
+            var placed = await _tombstones
+                .Place(encoded, spellings, described[0], decoder, cancellation)
+                .ConfigureAwait(false);
+            records.AddRange(placed.Count > 0 ? placed : [encoded]);
+            if (placed.Count == 0)
+                remark = $" No earlier message has the key {key} in this encoding, so its tombstone deletes nothing.";
         }
 
-        return await SendAll(request, records, cancellation).ConfigureAwait(false);
+        return await SendAll(request, records, cancellation).ConfigureAwait(false) + remark;
     }
 
     /// <summary>Sends the records, and returns a sentence that says where they were written.</summary>

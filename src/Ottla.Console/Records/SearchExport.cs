@@ -37,6 +37,8 @@ internal sealed class SearchExport(ConsoleCluster cluster, HttpContext context, 
         if (format is not ("json" or "csv"))
             throw new RefusedException($"Unknown export format '{format}'. Use as=json or as=csv.");
         var isCsv = format == "csv";
+        if (isCsv && showsAborted)
+            throw new RefusedException("CSV cannot mark aborted messages. Export JSON lines, or do not show them.");
         var topic = request.RequiredQueryText("topic");
         var described = await cluster.Admin.DescribeTopics([topic], cancellation: cancellation).ConfigureAwait(false);
         var partitionCounts = described.ToDictionary(found => found.Name, found => found.Partitions.Count);

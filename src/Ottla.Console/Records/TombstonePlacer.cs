@@ -13,11 +13,12 @@ namespace Ottla.Console.Records;
 /// <summary>Sends a tombstone to the partitions that hold its key, as `ottla records erase` does.</summary>
 internal sealed class TombstonePlacer(ConsoleCluster cluster, SearchLimits limits)
 {
-    /// <summary>Returns a tombstone for each place of the key, or the given one if the topic lacks the key.</summary>
+    /// <summary>Returns a tombstone for each place of the key, and so none if the topic lacks the key.</summary>
+    /// <param name="spellings">The ways in which the key may be stored.</param>
     /// <exception cref="RefusedException">A partition or a key cannot be read.</exception>
     public async Task<List<ProducerRecord>> Place(
         ProducerRecord tombstone,
-        ExactKey key,
+        ExactKey[] spellings,
         TopicDescription topic,
         RecordDecoder decoder,
         CancellationToken cancellation
@@ -25,8 +26,9 @@ internal sealed class TombstonePlacer(ConsoleCluster cluster, SearchLimits limit
     {
         try
         {
-            var locations = await Locate(key, topic, decoder, cancellation).ConfigureAwait(false);
-            return locations.Count == 0 ? [tombstone] : locations.ConvertAll(WithUserHeaders);
+            var locations = await Locate(spellings, topic, decoder, cancellation).ConfigureAwait(false);
+            var tombstones = locations.Select(WithUserHeaders);
+            return [.. tombstones.DistinctBy(found => (found.Partition, Convert.ToHexString(found.Key!.Value.Span)))];
         }
         catch (RecordSetException failure)
         {
@@ -43,7 +45,7 @@ internal sealed class TombstonePlacer(ConsoleCluster cluster, SearchLimits limit
     }
 
     private async Task<List<KeyLocation>> Locate(
-        ExactKey key,
+        ExactKey[] spellings,
         TopicDescription topic,
         RecordDecoder decoder,
         CancellationToken cancellation
@@ -64,7 +66,7 @@ internal sealed class TombstonePlacer(ConsoleCluster cluster, SearchLimits limit
         {
             OnProgress = _ => memoryGuard.ThrowIfResponseWasRejected(),
         };
-        var locator = new KeyLocator([key], decoder, problem => throw new RecordSetException(problem));
+        var locator = new KeyLocator(spellings, decoder, problem => throw new RecordSetException(problem));
         return await locator.Find(scan, cancellation).ConfigureAwait(false);
     }
 }

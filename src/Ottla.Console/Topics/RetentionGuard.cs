@@ -12,6 +12,11 @@ internal sealed class RetentionGuard(ConsoleCluster cluster)
     private const string RetentionMs = "retention.ms";
     private const string CleanupPolicy = "cleanup.policy";
 
+    /// <summary>
+    /// Records that expire this soon count as lost. The user may have typed seconds for milliseconds.
+    /// </summary>
+    private const long MarginMs = 60 * 60 * 1000;
+
     /// <param name="value">The plain value, or null to remove the override.</param>
     /// <returns>A sentence about the loss, or null if there is none.</returns>
     public async Task<string?> DescribeLoss(
@@ -35,7 +40,7 @@ internal sealed class RetentionGuard(ConsoleCluster cluster)
             : $"{name} of {ConfigUnits.ToReadable(name, value) ?? value}";
         if (!isTopic)
             return $"{change} can delete existing messages of every topic that does not override it.";
-        var ageMaxMs = name == RetentionMs ? ParseLimit(value) : null;
+        var ageMaxMs = name == RetentionMs ? ParseLimit(value) - MarginMs : null;
         return await CountRecords(resource.Name, ageMaxMs, cancellation).ConfigureAwait(false) switch
         {
             0 => null,

@@ -117,7 +117,8 @@ internal sealed class FilterParser(string text)
         // A bare name such as `key` may begin ordinary text, so only SQL's BETWEEN, LIKE and IN (...) count.
         if (field.Path.Length == 0)
         {
-            if (_scanner.IsWordAt(field.End, "between"))
+            var isNegated = _scanner.IsWordAt(field.End, "not");
+            if (_scanner.IsWordAt(isNegated ? _scanner.NextNonSpace(field.End + "not".Length) : field.End, "between"))
                 return true;
             if (_scanner.IsWordAt(field.End, "like"))
                 return true;

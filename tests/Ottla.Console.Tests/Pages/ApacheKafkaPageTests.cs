@@ -50,6 +50,7 @@ public sealed class ApacheKafkaPageTests(ConsoleInBrowser console) : IClassFixtu
         await page.Input("Delete before").SelectOptionAsync("offset");
         await page.Input("Offset").FillAsync("4");
         await page.Submit("Preview");
+        await page.Input("Allow these messages to be deleted").CheckAsync();
         await page.Submit("Delete");
         await Expect(page.Locator(".message")).ToHaveCountAsync(6);
     }

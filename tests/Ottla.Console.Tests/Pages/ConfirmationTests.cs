@@ -56,6 +56,22 @@ public sealed class ConfirmationTests(ConsoleInBrowser console) : IClassFixture<
     }
 
     [Fact]
+    public async Task A_reset_is_refused_if_the_topic_was_created_again_since_the_preview()
+    {
+        await _cluster.Create("reborn", records: 4);
+        var (page, _) = await console.Visit("/groups", Phone);
+        await page.Click("Set offsets of a new group");
+        await page.Input("Group ID").FillAsync("reborn");
+        await page.Input("Topic").FillAsync("reborn");
+        await page.Submit("Preview");
+        await page.Locator(".preview").Shows("reborn-0");
+        await _cluster.Admin.DeleteTopics(["reborn"]);
+        await _cluster.Create("reborn", records: 9);
+        await page.Submit("Reset");
+        await page.Modal().Shows("was created again since the preview");
+    }
+
+    [Fact]
     public async Task A_reset_to_a_deleted_offset_says_so_first()
     {
         var page = await OpenReset("short");
@@ -79,12 +95,13 @@ public sealed class ConfirmationTests(ConsoleInBrowser console) : IClassFixture<
         await _cluster.Create("unread", records: 4);
         var (page, _) = await console.Visit("/groups", Phone);
         await page.Click("Set offsets of a new group");
-        await page.Input("Group ID").FillAsync("newcomer");
+        await page.Input("Group ID").FillAsync("newcomer ");
         await page.Input("Topic").FillAsync("unread");
         await page.Input("Reset to").SelectOptionAsync("time");
         await page.Modal().Shows("In the time zone");
         await page.Input("Time").FillAsync("2999-01-01T00:00:07");
         await page.Submit("Preview");
+        await page.Modal().Shows("unread-0 has no message since that time");
         await page.Submit("Reset");
         await page.Says("were reset");
         Assert.Equal(4, await _cluster.Committed("newcomer"));
@@ -127,6 +144,8 @@ public sealed class ConfirmationTests(ConsoleInBrowser console) : IClassFixture<
         await page.Modal().Shows("This deletes 10 messages");
         await page.AssertFitsWindow();
         await _cluster.Fill("trimmed", 3);
+        await page.Input("Offset").PressAsync("Enter");
+        await page.Input("Allow these messages to be deleted").CheckAsync();
         await page.Submit("Delete");
         await Expect(page.Locator(".message")).ToHaveCountAsync(3);
         Assert.Equal(10, await _cluster.Start("trimmed"));
@@ -143,6 +162,9 @@ public sealed class ConfirmationTests(ConsoleInBrowser console) : IClassFixture<
         await page.Submit("Save");
         await page.Modal().Shows("can delete up to 10 existing messages of kept");
         await page.AssertFitsWindow();
+        await page.Input("Value").FillAsync("86400");
+        await page.Submit("Save");
+        await page.Modal().Shows("can delete up to 10 existing messages of kept");
         await page.Input("Value").FillAsync("2 days");
         await page.Submit("Save");
         await page.Says("set retention.ms to 172800000");
@@ -180,6 +202,10 @@ public sealed class ConfirmationTests(ConsoleInBrowser console) : IClassFixture<
         await page.Says("SCRAM-SHA-256 and SCRAM-SHA-512");
         var credentials = await TestWait.Until(() => _cluster.Admin.Scram.Describe("bob"), found => found.Count == 2);
         Assert.DoesNotContain(credentials, credential => credential.Iterations == oldIterations);
+
+        var deleted = await page.APIRequest.PostAsync("/api/user/delete", new() { DataObject = new { name = "bob" } });
+        Assert.True(deleted.Ok, await deleted.TextAsync());
+        await TestWait.Until(() => _cluster.Admin.Scram.Describe("bob"), found => found.Count == 0);
     }
 
     [Theory]

@@ -27,6 +27,12 @@ public sealed class ExactRecordTests(ConsoleInBrowser console) : IClassFixture<C
         await page.Says("1 to partition 1, 1 to partition 4.");
         Assert.Null((await _cluster.Read("people", partition: 4, offset: 1)).Value);
 
+        await page.Click("Produce");
+        await page.Input("Mode").SelectOptionAsync("tombstone");
+        await page.Input("Key").FillAsync("c81");
+        await page.Submit("Produce");
+        await page.Says("No earlier message has the key c81");
+
         static ProducerRecord ValueIn(int partition) =>
             new("people")
             {
@@ -37,11 +43,13 @@ public sealed class ExactRecordTests(ConsoleInBrowser console) : IClassFixture<C
     }
 
     [Fact]
-    public async Task A_copy_has_the_same_headers()
+    public async Task A_copy_has_the_same_partition_and_headers()
     {
-        await _cluster.Create("traced", records: 0);
+        await _cluster.Create(new NewTopic("traced") { Partitions = 6 });
         var original = new ProducerRecord("traced")
         {
+            Partition = 2,
+            Key = "bob"u8.ToArray(),
             Value = "v"u8.ToArray(),
             Headers = [new("trace", "a\r\nb=1\nc"u8.ToArray()), new(" x=y", []), new("a:b", null)],
         };
@@ -50,8 +58,8 @@ public sealed class ExactRecordTests(ConsoleInBrowser console) : IClassFixture<C
         await page.Locator(".message").ClickAsync();
         await page.Click("Produce a copy");
         await page.Submit("Produce");
-        await page.Says("offset 1");
-        var copy = await _cluster.Read("traced", partition: 0, offset: 1);
+        await page.Says("partition 2, offset 1");
+        var copy = await _cluster.Read("traced", partition: 2, offset: 1);
         Assert.Equal(original.Headers.Select(header => header.Key), copy.Headers.Select(header => header.Key));
         Assert.Equal(original.Headers.Select(header => header.Value), copy.Headers.Select(header => header.Value));
     }
@@ -109,6 +117,29 @@ public sealed class ExactRecordTests(ConsoleInBrowser console) : IClassFixture<C
     }
 
     [Fact]
+    public async Task An_export_starts_at_the_typed_offset_and_ends_with_its_dialog()
+    {
+        await _cluster.Create("partial", records: 100);
+        var (page, _) = await console.Visit("/topic/partial/records?from=offset&value=1");
+        await page.GetByLabel("Offset", new() { Exact = true }).FillAsync("90");
+        await page.Click("Export");
+        var file = await page.RunAndWaitForDownloadAsync(() => page.Submit("Download"));
+        Assert.Equal(10, (await File.ReadAllLinesAsync(await file.PathAsync())).Length);
+
+        var marked = await page.APIRequest.GetAsync("/api/records?topic=partial&from=earliest&committed=marked&as=csv");
+        Assert.Contains("CSV cannot mark aborted messages", await marked.TextAsync());
+
+        var (held, cancelled) = (new TaskCompletionSource<IRoute>(), new TaskCompletionSource<string>());
+        await page.RouteAsync(address => address.Contains("as=json", StringComparison.Ordinal), held.SetResult);
+        await page.Click("Export");
+        await page.Submit("Download");
+        await held.Task;
+        page.RequestFailed += (_, request) => cancelled.TrySetResult(request.Url);
+        await page.Submit("Cancel");
+        Assert.Contains("as=json", await cancelled.Task.WaitAsync(TimeSpan.FromSeconds(30)));
+    }
+
+    [Fact]
     public async Task The_results_follow_the_address()
     {
         await _cluster.Create("browsed", records: 3);
@@ -132,6 +163,14 @@ public sealed class ExactRecordTests(ConsoleInBrowser console) : IClassFixture<C
         await page.Click("Search");
         await Expect(filter).ToHaveValueAsync("timestamp > 2026-01-31T12:00+09:00 and timestamp < 2999-01-01T00:00Z");
         await Expect(page.Locator(".message")).ToHaveCountAsync(1);
+
+        const string notTheTimestamp = "headers.event-time = 2026-01-31 or value ~ 'job time=2026-01-31'";
+        await filter.FillAsync($"{notTheTimestamp} or time < '2020-01-31'");
+        await page.Click("Search");
+        await Expect(filter).ToHaveValueAsync($"{notTheTimestamp} or time < '2020-01-31T00:00+09:00'");
+
+        await page.GotoAsync("/topic/timed/records?filter=time>2026-01-31");
+        await Expect(filter).ToHaveValueAsync("time>2026-01-31T00:00+09:00");
 
         await filter.FillAsync("timestamp between 2026-01-01 and 2999-01-01");
         await page.Click("Search");

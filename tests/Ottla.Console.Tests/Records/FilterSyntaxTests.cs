@@ -137,6 +137,7 @@ public sealed class FilterSyntaxTests
     [InlineData("value.city like P", 12)]
     [InlineData("key in (a, b)", 5)]
     [InlineData("timestamp between 2026-01-01 and 2026-02-01", 11)]
+    [InlineData("timestamp not between 2026-01-01 and 2026-02-01", 11)]
     [InlineData("value.a[0 = 1", 8)]
     [InlineData("offset > abc", 10)]
     [InlineData("timestamp > yesterday", 13)]

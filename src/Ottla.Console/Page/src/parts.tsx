@@ -58,7 +58,8 @@ export function Dialog({ title, action, danger, children, onSubmit, onClose }: {
         setProblem('');
         try {
           const done = await onSubmit(new FormData(event.currentTarget));
-          if (done) onClose(done); else setBusy(false);
+          // After Cancel, another dialog may be open.
+          if (done && dialog.current) onClose(done); else setBusy(false);
         } catch (fault) { setProblem(sentence(fault)); setBusy(false); }
       }}>
         <h2 id="dialog-title">{title}</h2>

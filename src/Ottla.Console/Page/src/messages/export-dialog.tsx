@@ -1,14 +1,17 @@
+import { useEffect, useMemo } from 'preact/hooks';
 import { url } from '../api';
 import { Dialog, Field } from '../parts';
 import type { Query } from '../search';
 import { postForm } from './request';
 
 export function ExportDialog({ topic, query, onClose }: { topic: string; query: Query; onClose: (done?: string) => void }) {
+  const abort = useMemo(() => new AbortController(), []);
+  useEffect(() => () => abort.abort(), []);
   const onSubmit = async (form: FormData) => {
     const format = String(form.get('format'));
     const address = url('records/search', { topic, ...query.search, limit: undefined, as: format });
     const link = document.createElement('a');
-    link.href = URL.createObjectURL(await postForm(address, query.schemas));
+    link.href = URL.createObjectURL(await postForm(address, query.schemas, abort.signal));
     link.download = `${topic}.${format === 'json' ? 'jsonl' : 'csv'}`;
     link.click();
     URL.revokeObjectURL(link.href);

@@ -5,9 +5,9 @@ import { type Formats, type Part, windowExample } from '../formats/formats';
 import { Dialog, Field } from '../parts';
 import { useSubjects } from '../schemas/use-subjects';
 import { EncodingField } from './encoding-field';
-import { type Encoding, type ProduceDraft, recordsOf } from './produce-draft';
+import { type Encoding, type ProduceDraft, originalPartition, recordsOf } from './produce-draft';
 
-type TextName = Exclude<keyof ProduceDraft, 'hasKey' | 'encodings'>;
+type TextName = Exclude<keyof ProduceDraft, 'hasKey' | 'encodings' | 'original'>;
 
 /** Names the partition of a key, except for a key that a schema encodes. */
 function useKeyHint(topic: string, key: string, { format = '', subject }: Encoding): string {
@@ -43,7 +43,9 @@ export function ProduceDialog({ topic, partitions, formats, initial, onProduced,
   };
   const keyEncoding = encodingOf('key', subjects.names);
   const valueEncoding = encodingOf('value', subjects.names);
-  const placeHint = useKeyHint(topic, draft.key, keyEncoding ?? {});
+  const hashHint = useKeyHint(topic, draft.key, keyEncoding ?? {});
+  const inherited = originalPartition(draft);
+  const placeHint = inherited === undefined ? hashHint : `Automatic uses partition ${inherited}, as the original has`;
   const keyHint = draft.mode === 'tombstone' ? 'Automatic reads the topic to find the partitions that hold the key' : placeHint;
   const awaitEncoding = async (part: Part, isSent: boolean): Promise<Encoding> => {
     if (!isSent) return {};
@@ -63,7 +65,7 @@ export function ProduceDialog({ topic, partitions, formats, initial, onProduced,
     const value = await awaitEncoding('value', draft.mode !== 'tombstone');
     const done = await change('records', {
       topic,
-      partition: draft.partition ? Number(draft.partition) : null,
+      partition: draft.partition ? Number(draft.partition) : inherited ?? null,
       records,
       keyFormat: key.format,
       keySubject: key.subject,

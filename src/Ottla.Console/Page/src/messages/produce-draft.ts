@@ -14,6 +14,8 @@ export interface ProduceDraft {
   headers: string;
   partition: string;
   valueMessage: string;
+  /** The message of which this is a copy. Its producer may have used another partitioner. */
+  original?: { key: string; partition: number | undefined };
   /** Only what the user has chosen. */
   encodings: Partial<Record<Part, Encoding>>;
 }
@@ -43,7 +45,13 @@ export function copyOf(record: RecordLine): ProduceDraft {
     value: record.value?.text ?? '',
     headers: (record.headers ?? []).map(header => formatHeader(header.key, header.value?.text ?? null)).join('\n'),
     encodings: { key: {}, value: {} },
+    original: record.key && { key: record.key.text ?? '', partition: record.partition },
   };
+}
+
+/** A copy with the same key goes to its original's partition, or a compacted topic would keep both values. */
+export function originalPartition({ mode, hasKey, key, original }: ProduceDraft): number | undefined {
+  return mode === 'one' && hasKey && key === original?.key ? original.partition : undefined;
 }
 
 /** A header that name=value cannot express, such as one with line breaks, is written as a JSON array. */

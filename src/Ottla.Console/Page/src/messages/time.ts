@@ -20,15 +20,16 @@ function zoneAt(ms: number) {
   return `${minutes < 0 ? '-' : '+'}${pad(Math.floor(Math.abs(minutes) / 60))}:${pad(Math.abs(minutes) % 60)}`;
 }
 
-const timeWithoutZone =
-  /\b(time(?:stamp)?\s*[<>=!]+\s*['"]?)(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?))?(?=['")]|\s*(?:$|and\b|or\b|&&|\|\|))/gi;
+const quotedText = /'[^']*'|"(?:[^"\\]|\\.)*"/;
+const timeComparison = /(?<=^|[\s(!&|])(time(?:stamp)?\s*[<>=!]+\s*)/;
+const timeWithoutZone = /(?<quote>['"]?)(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?))?\k<quote>(?=\)|\s*(?:$|and\b|or\b|&&|\|\|))/;
+const timeOrText = new RegExp(`${timeComparison.source}${timeWithoutZone.source}|${quotedText.source}`, 'gi');
 
 /** Adds the browser's zone to the timestamps in a filter that have none, because the list shows local times. */
 export function withTimeZones(filter: string) {
-  return filter.replace(timeWithoutZone, (typed, comparison: string, date: string, time = '00:00', at: number) => {
-    const ms = new Date(`${date}T${time}`).getTime();
-    const isFieldOfValue = filter[at - 1] === '.';
-    if (isFieldOfValue || Number.isNaN(ms) || zoneAt(ms) === '+00:00') return typed;
-    return `${comparison}${date}T${time}${zoneAt(ms)}`;
+  return filter.replace(timeOrText, (typed, comparison: string, quote: string, date?: string, time: string = '00:00') => {
+    const ms = date ? new Date(`${date}T${time}`).getTime() : NaN;
+    if (Number.isNaN(ms) || zoneAt(ms) === '+00:00') return typed;
+    return `${comparison}${quote}${date}T${time}${zoneAt(ms)}${quote}`;
   });
 }

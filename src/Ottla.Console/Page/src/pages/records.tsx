@@ -30,7 +30,7 @@ function searchFromAddress(): Search {
     from: get('from', 'latest'),
     value: get('value'),
     partition: get('partition'),
-    filter: get('filter'),
+    filter: withTimeZones(get('filter')),
     limit: get('limit', '50'),
     committed: get('committed'),
     keyFormat: get('keyFormat'),
@@ -79,7 +79,8 @@ export function Records({ topic, partitions }: { topic: string; partitions: numb
     setDialog('produce');
   };
   const openExport = () => {
-    if (draft.filter !== search.filter) run({ ...search, filter: draft.filter });
+    const typed = draft.from === 'end' ? { ...search, filter: draft.filter } : draft;
+    if (JSON.stringify(typed) !== JSON.stringify(search)) run(typed);
     setDialog('export');
   };
   const close = (done?: string) => {

@@ -43,7 +43,8 @@ export function ResetDialog({ group, onClose }: { group?: Group; onClose: (done?
   const preview = usePreview<ResetRow[]>();
   const topics = [...new Set(group?.partitions.map(partition => partition.topic))];
   const onSubmit = (form: FormData) => {
-    const request = { id: group?.id ?? form.get('id'), topic: form.get('topic') || null, to, ...positionOf(form, to) };
+    const typed = (name: string) => String(form.get(name)).trim();
+    const request = { id: group?.id ?? typed('id'), topic: typed('topic') || null, to, ...positionOf(form, to) };
     if (preview.shown) return preview.apply(change('group/reset', { ...request, shown: preview.shown }));
     return preview.load(post<ResetRow[]>('group/preview', request));
   };
@@ -51,7 +52,9 @@ export function ResetDialog({ group, onClose }: { group?: Group; onClose: (done?
     <Dialog title="Reset offsets" action={preview.shown ? 'Reset' : 'Preview'} onClose={onClose} onSubmit={onSubmit}>
       {group && <ResetWarning group={group} />}
       <div class="fields" onInput={preview.discard}>
-        {!group && <Field label="Group ID"><input name="id" required autofocus autocomplete="off" spellcheck={false} /></Field>}
+        {!group && <Field label="Group ID" hint="This creates a consumer group. A share group cannot use the same ID.">
+          <input name="id" required autofocus autocomplete="off" spellcheck={false} />
+        </Field>}
         <Field label="Reset to">
           <select name="to" value={to} onInput={event => setTo(event.currentTarget.value)}>
             <option value="earliest">Earliest: consume everything again</option>

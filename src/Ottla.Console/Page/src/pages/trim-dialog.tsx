@@ -20,6 +20,7 @@ function DeletionTable({ rows }: { rows: DeletionRow[] }) {
         <td>{row.partition}</td><td class="right">{number(row.start)}</td><td class="right">{number(row.newStart)}</td>
       </tr>)}</tbody>
     </table>
+    <label class="check"><input type="checkbox" required /> Allow these messages to be deleted</label>
   </>;
 }
 
