@@ -219,7 +219,10 @@ internal sealed partial class Api(bool isReadOnly, Action onChanged, ConsoleAudi
             : $"{failed.Message} ({name})";
         if (text == name)
             text = $"The cluster has not accepted the request ({name})";
-        return LastKafkaRequest.Text is { } lastRequest ? $"{text.TrimEnd('.')}. Last request: {lastRequest}." : text;
+        var sentence = $"{text.TrimEnd('.')}.";
+
+        // The broker's address helps to find a failure of the cluster, but not a mistake in the request.
+        return failed.IsRetriable && LastKafkaRequest.Text is { } last ? $"{sentence} Last request: {last}." : sentence;
     }
 
     [LoggerMessage(EventId = 1950, Level = LogLevel.Information, Message = "{Who}: {Change}")]

@@ -162,11 +162,7 @@ public sealed class RareStateTests(ConsoleInBrowser console) : IClassFixture<Con
     [InlineData("topics", "{}", "missing name")]
     [InlineData("records", """{"topic":"t","records":[null]}""", "missing an item of records")]
     [InlineData("transaction/abort", """{"name":"nobody"}""", "TRANSACTIONAL_ID_NOT_FOUND")]
-    [InlineData(
-        "topics",
-        """{"name":"wide","partitions":1,"replicas":99}""",
-        "(INVALID_REPLICATION_FACTOR). Last request: CreateTopics at 127.0.0.1:"
-    )]
+    [InlineData("topics", """{"name":"wide","partitions":1,"replicas":99}""", "(INVALID_REPLICATION_FACTOR).")]
     public async Task An_invalid_change_is_rejected_with_its_reason(string path, string request, string reason)
     {
         Assert.SkipUnless(ConsoleInBrowser.HasBrowser, ConsoleInBrowser.WithoutBrowser);
