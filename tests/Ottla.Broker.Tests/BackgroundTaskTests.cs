@@ -48,6 +48,8 @@ public sealed class BackgroundTaskTests
         "SchemaTopicReader.CatchUp: ReadAfter",
         "SchemaTopicReader.RefreshIfStale: Refresh",
         "WindowsChildProcess..ctor: WaitForEnd",
+        // The loop awaits a late sample before it takes the next one.
+        "SampleLoop.SampleLags: Sample",
         // The callee passes each failure on: to the fault handler, the log or a report.
         "ConnectMonitor.GetLatest: StartIfDue",
         "ConnectMonitor.StartIfDue: ReadAndStore",
