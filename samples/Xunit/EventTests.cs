@@ -62,7 +62,7 @@ public record Cancelled(string Id);
 [JsonSerializable(typeof(Cancelled))]
 public partial class EventJson : JsonSerializerContext;
 
-/// <summary>Stands in for a database whose first call times out.</summary>
+/// <summary>Simulates a database whose first call times out.</summary>
 public class Ledger
 {
     private int _calls;
