@@ -109,7 +109,17 @@ internal sealed class LimitedCluster : IAsyncDisposable
         var request = new CreateTopicsRequest { Topics = [creatable], TimeoutMs = 60_000 };
         var created = (await client.Call<CreateTopicsResponse>(request, 7)).Topics[0];
         Assert.Equal(ErrorCode.None, created.ErrorCode);
-        return new Topic(name, created.TopicId);
+        var topic = new Topic(name, created.TopicId);
+        for (var partition = 0; partition < partitions; partition++)
+        {
+            var fetch = TopicClient.FetchOf(topic, offset: 0, partition);
+            await TestWait.Until(
+                () => client.Call<FetchResponse>(fetch, 13),
+                fetched => fetched.Responses[0].Partitions[0].ErrorCode == ErrorCode.None
+            );
+        }
+
+        return topic;
     }
 
     /// <summary>The bytes of a topic's segments on a node.</summary>
