@@ -5,6 +5,7 @@ using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Files;
 using Ottla.TestSupport.Nodes;
+using Ottla.TestSupport.Tools;
 
 namespace Ottla.Broker.Tests.Releases;
 
@@ -27,6 +28,7 @@ public sealed class StoredDataTests
         "a2108977",
         "e1e4a0b4",
         "eb9ea85a",
+        "d58f588d5",
     ];
 
     public static MatrixTheoryData<string, string> Directories => new(Commits, ["stopped", "killed"]);
@@ -57,16 +59,28 @@ public sealed class StoredDataTests
         await AssertContents(release, node);
     }
 
+    [Theory]
+    [InlineData("eb9ea85a", true)]
+    [InlineData("d58f588d5", false)]
+    public async Task Only_a_backup_without_the_marks_of_a_checked_copy_gets_a_warning(string commit, bool isWarned)
+    {
+        var runner = new ToolRunner { Files = new StoredRelease(commit).Files };
+        var run = await runner.Run("backup", ["--verify", "--from", "/backup"]);
+        Assert.Equal(0, run.Status);
+        Assert.Equal(isWarned, (run.Out + run.Error + run.Notices).Contains("may lack records"));
+    }
+
     /// <summary>A promotion takes some seconds, so only the latest release is among the quick tests.</summary>
     [Fact]
     public Task The_mirror_of_the_latest_release_continues_and_is_promoted() =>
-        A_mirror_continues_and_is_promoted("eb9ea85a", storedSourcePort: 26731);
+        A_mirror_continues_and_is_promoted("d58f588d5", storedSourcePort: 16531);
 
     [Theory, Long]
     [InlineData("0e40d011", 24215)]
     [InlineData("191e6b3e", 31299)]
     [InlineData("a2108977", 10358)]
     [InlineData("e1e4a0b4", 14827)]
+    [InlineData("eb9ea85a", 26731)]
     public async Task A_mirror_continues_and_is_promoted(string commit, int storedSourcePort)
     {
         var release = new StoredRelease(commit);
