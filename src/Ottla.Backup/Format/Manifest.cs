@@ -228,17 +228,31 @@ public sealed record Note(string Kind, string Message)
 
     /// <summary>A default of the destination would keep fewer records than a restored topic's config.</summary>
     public const string Retention = "retention";
+
+    /// <summary>The source has lost records, as in an unclean election. Earlier backups still have them.</summary>
     public const string Truncated = "truncated";
+
+    /// <summary>A partition was copied again, because a file was damaged or a tombstone may have been missed.</summary>
     public const string CopiedAgain = "copied-again";
+
+    /// <summary>The listed items could not be read.</summary>
     public const string NotSaved = "not-saved";
     public const string NotRestored = "not-restored";
     public const string Changed = "changed";
+
+    /// <summary>Something could not be read, so the backup is partial.</summary>
     public const string Incomplete = "incomplete";
 
     /// <summary>A topic was deleted and created again since the previous backup.</summary>
     public const string Replaced = "replaced";
+
+    /// <summary>The listed groups may skip records after a restore.</summary>
     public const string AtRisk = "at-risk";
+
+    /// <summary>A clock was wrong, so the time in the backup's ID is in the future.</summary>
     public const string Clock = "clock";
+
+    /// <summary>The run could not save its progress, which does not affect the backup.</summary>
     public const string NoCheckpoint = "no-checkpoint";
 
     /// <summary>Pruning has left what a retention policy or a legal hold protects.</summary>

@@ -90,7 +90,8 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
             Cause = $"The log cleaner failed: {failed.Reason.TrimEnd('.')}.",
             Remedy =
                 "Repair damage with ottla scrub. If it finds none, a producer has stored a batch that cannot be "
-                + "read: see docs/reference/batch-validation.md. After removing any other cause, restart the broker.",
+                + "read: see docs/durability.md#resuming-a-compaction. "
+                + "After removing any other cause, restart the broker.",
         };
 
     private long? ReadRetentionLimit(string config)
