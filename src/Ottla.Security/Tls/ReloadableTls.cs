@@ -157,7 +157,7 @@ public sealed class ReloadableTls
             || failure.Message.Contains("too small", StringComparison.Ordinal);
         return isWeak
             ? "Reissue the certificate and its intermediate authorities with SHA-256 and keys of at least 2048 bits (RSA) or 256 bits "
-                + "(EC), or lower OpenSSL's security level with a file in OPENSSL_CONF (docs/reference/security.md#weak-certificates)"
+                + "(EC), or lower OpenSSL's security level with a file in OPENSSL_CONF (docs/security.md#weak-certificates)"
             : "Check that the certificate's key and key usage suit ssl.enabled.protocols and ssl.cipher.suites";
     }
 
