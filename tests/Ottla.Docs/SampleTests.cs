@@ -2,10 +2,12 @@ namespace Ottla.Docs;
 
 /// <summary>
 /// The C# on the libraries' pages and in their packages is taken from `samples/`, which `packaging/nuget/check` builds
-/// and runs.
+/// and runs. The examples of the low-level client are taken from the test that runs them.
 /// </summary>
 public sealed class SampleTests
 {
+    private const string LowLevelExamples = "tests/Ottla.Client.Tests/EndToEnd/ClientPageTests.cs";
+
     private static readonly string Root = Path.GetFullPath(Path.Combine(PagesTests.Folder, ".."));
 
     public static TheoryData<string> Pages =>
@@ -27,6 +29,7 @@ public sealed class SampleTests
         var samples = Directory
             .GetDirectories(Path.Combine(Root, "samples"))
             .SelectMany(folder => Directory.GetFiles(folder, "*.cs"))
+            .Append(Path.Combine(Root, LowLevelExamples))
             .Select(path => Flat(File.ReadAllText(path)))
             .ToList();
         var blocks = File.ReadAllText(Path.Combine(Root, page))

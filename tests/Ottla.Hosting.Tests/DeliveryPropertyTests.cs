@@ -15,7 +15,7 @@ using Ottla.TestSupport.Clients;
 namespace Ottla.Hosting.Tests;
 
 /// <summary>
-/// Checks the delivery guarantees of docs/reference/hosting.md. The seed decides the keys, the failures and the order
+/// Checks the delivery guarantees of docs/hosting.md. The seed decides the keys, the failures and the order
 /// of events.
 /// </summary>
 [Long]

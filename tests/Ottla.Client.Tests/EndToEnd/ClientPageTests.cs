@@ -9,7 +9,7 @@ using Ottla.TestSupport.Clients;
 namespace Ottla.Client.Tests.EndToEnd;
 
 /// <summary>
-/// Runs the examples in `docs/reference/client.md` and checks that the page matches the code in this file.
+/// Runs the low-level examples of `docs/client.md`. SampleTests in Ottla.Docs checks that the page shows this code.
 /// </summary>
 public sealed class ClientPageTests(SharedNode node) : IClassFixture<SharedNode>
 {
@@ -28,24 +28,6 @@ public sealed class ClientPageTests(SharedNode node) : IClassFixture<SharedNode>
             return booked.Count == 2 ? stop.CancelAsync() : Task.CompletedTask;
         }
     }
-
-    [Fact]
-    public void The_page_shows_this_code()
-    {
-        var folder = AppContext.BaseDirectory;
-        while (!File.Exists(Path.Combine(folder, "Ottla.slnx")))
-            folder = Path.GetDirectoryName(folder)!;
-        var code = Flat(File.ReadAllText(Path.Combine(folder, "tests/Ottla.Client.Tests/EndToEnd/ClientPageTests.cs")));
-        var shown = File.ReadAllText(Path.Combine(folder, "docs/reference/client.md"))
-            .Split("```csharp\n")[1..]
-            .Select(block => block.Split("```")[0])
-            .ToList();
-        Assert.Equal(2, shown.Count);
-        Assert.All(shown, block => Assert.Contains(Flat(block), code));
-    }
-
-    private static string Flat(string code) =>
-        string.Join('\n', code.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries));
 
     private static async Task Read(string server, Func<string, Task> book, CancellationToken stop)
     {

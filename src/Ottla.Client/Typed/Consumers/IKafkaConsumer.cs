@@ -130,6 +130,11 @@ public interface IKafkaConsumer<TKey, TValue> : IAsyncDisposable
     /// <summary>
     /// Reads these partitions without joining the group. They start at the group's committed offsets.
     /// </summary>
+    /// <remarks>
+    /// It does not commit the partitions that it removes. With automatic commits, a running loop reads the group's
+    /// offsets every 30 seconds and commits them again, so that they do not expire. A reset from outside lasts only
+    /// until the consumer finishes another record of that partition, so stop the consumer before you reset its offsets.
+    /// </remarks>
     void Assign(params IEnumerable<KafkaPartition> partitions);
 
     /// <summary>
@@ -163,6 +168,11 @@ public interface IKafkaConsumer<TKey, TValue> : IAsyncDisposable
     Task CommitAsync(CancellationToken cancellationToken = default);
 
     /// <summary>Finishes a record, and commits it and those before it in its partition.</summary>
+    /// <remarks>
+    /// Automatic commits do not undo it, unless you seek afterwards. All commits are sent in their order, but one that
+    /// has timed out can still reach the coordinator late. The call is refused during <see cref="ProcessAsync"/>,
+    /// because it would also commit earlier records that are still being handled.
+    /// </remarks>
     Task CommitAsync(KafkaRecord<TKey, TValue> record, CancellationToken cancellationToken = default);
 
     /// <summary>Commits offsets. Each is the offset of the next record to read.</summary>
