@@ -104,8 +104,11 @@ public static class Verbs
                 ),
                 new("groups", "list groups of all types", static () => new GroupsTool()),
                 new("share-groups", "list, describe, reset and delete share groups", static () => new ShareGroups()),
-                new("dead-letters", "check a group's dead-letter topic and send letters back", static () =>
-                    new DeadLettersTool()
+                new(
+                    "dead-letters",
+                    "check a group's dead-letter topic and send letters back",
+                    static () => new DeadLettersTool(),
+                    IsOttlaOnly: true
                 ),
                 new("streams-groups", "list, describe, reset and delete Kafka Streams groups", static () =>
                     new StreamsGroups()

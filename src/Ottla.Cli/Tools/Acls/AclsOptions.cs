@@ -33,16 +33,17 @@ internal sealed class AclsOptions(OptionParser parser)
     public Option Explain { get; } =
         parser.Flag(
             "explain",
-            "Say whether --principal may perform --operation on the given resources, and which ACL or setting decides. Not in Apache Kafka."
+            "Ottla only: say whether --principal may perform --operation on the given resources, and which ACL or setting decides."
         );
 
-    public Option Host { get; } = parser.Value("host", "String: host", "With --explain: the client's IP address.");
+    public Option Host { get; } =
+        parser.Value("host", "String: host", "Ottla only, with --explain: the client's IP address.");
 
     public Option MemberOf { get; } =
         parser.Value(
             "member-of",
             "String: group",
-            "With --explain: a group in the user's token. Repeat it for each group."
+            "Ottla only, with --explain: a group in the user's token. Repeat it for each group."
         );
 
     public Option Topic { get; } =

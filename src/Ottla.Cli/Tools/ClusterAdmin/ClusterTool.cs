@@ -144,7 +144,7 @@ internal sealed class ClusterTool : CommandTool
 
     private static readonly Command _safeToStopCommand = new(
         "safe-to-stop",
-        "Check that a node can stop without an outage.",
+        "Ottla only: check that a node can stop without an outage.",
         _requiredServers,
         _config,
         _nodeId,
@@ -156,7 +156,7 @@ internal sealed class ClusterTool : CommandTool
 
     private static readonly Command _safeToRemoveCommand = new(
         "safe-to-remove",
-        "Check before a scale-down that brokers have no replicas and no vote.",
+        "Ottla only: check before a scale-down that brokers have no replicas and no vote.",
         _requiredServers,
         _config,
         _firstId
