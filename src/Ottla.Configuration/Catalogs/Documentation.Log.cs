@@ -4,7 +4,7 @@ internal static partial class Documentation
 {
     /// <summary>Each entry has comma-separated config names, a space, and their description.</summary>
     private const string LogTable = """
-        log.dir,log.dirs Directories that store partition data. A new node must set one of the two, because the default is a temporary directory.
+        log.dir,log.dirs Directories that store partition data. A new node must set log.dirs or log.dir, because the default is a temporary directory.
         cordoned.log.dirs Log directories that receive no new partitions; * means all.
         log.dir.failure.timeout.ms How long a broker keeps running when it cannot report a failed log directory to the controller. It then shuts down.
         num.recovery.threads.per.data.dir Number of logs per directory that are loaded and recovered in parallel at startup.
