@@ -1,4 +1,5 @@
 using System.Numerics;
+using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Metering;
 using Ottla.Runtime.Platform;
 
@@ -68,7 +69,7 @@ internal sealed class RequestBuffers : IDisposable
 
         var size = SizeFor(bytes);
         var home = _pools.Mine;
-        var buffer = home.TryRent(size) ?? TryRentFromAnyPool(size) ?? ProcessMemory.AllocateLarge(size);
+        var buffer = home.TryRent(size) ?? TryRentFromAnyPool(size) ?? LargeArrays.Allocate(size);
         return new RequestBuffer(buffer, home);
     }
 

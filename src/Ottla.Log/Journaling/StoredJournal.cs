@@ -1,4 +1,5 @@
 using Ottla.Log.State;
+using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Files;
 
 namespace Ottla.Log.Journaling;
@@ -147,7 +148,7 @@ internal sealed class StoredJournal
     /// <summary>The files share one buffer, so each is valid only until the next is read.</summary>
     private IEnumerable<(StoredFile File, Memory<byte> Bytes)> ReadLiveFiles()
     {
-        var buffer = GC.AllocateUninitializedArray<byte>(_stored.Max(file => file.Length));
+        var buffer = LargeArrays.Allocate(_stored.Max(file => file.Length));
         foreach (var stored in _stored.Where(file => file.Header?.FirstSequence > 0))
         {
             int length;

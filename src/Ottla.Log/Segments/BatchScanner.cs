@@ -146,10 +146,7 @@ public sealed class BatchScanner(
             if (length > _buffer.Length)
             {
                 ReturnBuffer();
-                _buffer =
-                    length > RentedBytesMax
-                        ? GC.AllocateUninitializedArray<byte>(length)
-                        : ArrayPool<byte>.Shared.Rent(length);
+                _buffer = length > RentedBytesMax ? LargeArrays.Allocate(length) : ArrayPool<byte>.Shared.Rent(length);
             }
 
             _bufferFilePosition = NextPosition;

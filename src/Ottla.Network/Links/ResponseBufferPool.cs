@@ -1,4 +1,5 @@
 using System.Buffers;
+using Ottla.Protocol.Primitives;
 
 namespace Ottla.Network.Links;
 
@@ -60,7 +61,7 @@ internal sealed class ResponseBufferPool(bool isPooled)
     {
         var initialSize = Math.Min(length, _largestRecentResponseBytes);
         if (!isPooled)
-            return GC.AllocateUninitializedArray<byte>(initialSize);
+            return LargeArrays.Allocate(initialSize);
         if (length <= InitialBytes)
             return ArrayPool<byte>.Shared.Rent(length);
         lock (_spares)
@@ -119,7 +120,7 @@ internal sealed class ResponseBufferPool(bool isPooled)
     {
         var isRounded = isPooled && bytes > InitialBytes && bytes < SpareBytesMax;
         var size = isRounded ? (bytes + SizeStep - 1) / SizeStep * SizeStep : bytes;
-        return GC.AllocateUninitializedArray<byte>(size);
+        return LargeArrays.Allocate(size);
     }
 
     /// <summary>

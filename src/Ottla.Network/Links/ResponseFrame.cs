@@ -1,5 +1,4 @@
 using Ottla.Protocol.Primitives;
-using Ottla.Runtime.Platform;
 
 namespace Ottla.Network.Links;
 
@@ -18,7 +17,7 @@ internal sealed class ResponseFrame(int length, ResponseBufferPool memory, IDisp
     /// </summary>
     private const int GrowthFactor = 8;
 
-    private byte[]? _buffer = lease is null ? memory.Rent(length) : ProcessMemory.AllocateLarge(length);
+    private byte[]? _buffer = lease is null ? memory.Rent(length) : LargeArrays.Allocate(length);
     private int _filled;
     private int _leaseHolders = 1;
 

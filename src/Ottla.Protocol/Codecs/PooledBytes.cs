@@ -1,4 +1,5 @@
 using System.Buffers;
+using Ottla.Protocol.Primitives;
 
 namespace Ottla.Protocol.Codecs;
 
@@ -72,7 +73,7 @@ public sealed class PooledBytes(int initialBytes = 4096) : IBufferWriter<byte>, 
     }
 
     private static byte[] RentOrAllocate(int bytes) =>
-        bytes > RentedBytesMax ? GC.AllocateUninitializedArray<byte>(bytes) : ArrayPool<byte>.Shared.Rent(bytes);
+        bytes > RentedBytesMax ? LargeArrays.Allocate(bytes) : ArrayPool<byte>.Shared.Rent(bytes);
 
     private void ReturnToPool()
     {

@@ -230,7 +230,9 @@ public sealed class MessageWriter : IDisposable
     /// </summary>
     public int CopiesRecordsUpTo { get; init; } = int.MaxValue;
 
-    /// <summary>Gets the length that a copy would give the buffer, and returns false to splice the range instead.</summary>
+    /// <summary>
+    /// Gets the length that a copy would give the buffer, and returns false to splice the range instead.
+    /// </summary>
     public Func<int, bool>? MayGrowTo { get; init; }
 
     /// <summary>Writes a non-nullable records field. A null value is written as empty records.</summary>
@@ -440,7 +442,7 @@ public sealed class MessageWriter : IDisposable
         var larger =
             newCapacity <= PooledBytesMax
                 ? ArrayPool<byte>.Shared.Rent(newCapacity)
-                : GC.AllocateUninitializedArray<byte>(newCapacity);
+                : LargeArrays.Allocate(newCapacity);
         _buffer.AsSpan(0, _length).CopyTo(larger);
         ReturnToPool(_buffer);
         _buffer = larger;

@@ -41,25 +41,6 @@ public static partial class ProcessMemory
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
     }
 
-    /// <summary>Allocates a buffer that may be a large part of the heap. Its contents are undefined.</summary>
-    /// <remarks>
-    /// Under a hard limit, the runtime can fail although garbage and free regions would make room. An aggressive
-    /// collection releases those, and its pause is short in a heap that one buffer can fill.
-    /// </remarks>
-    /// <exception cref="OutOfMemoryException">The live objects leave no room.</exception>
-    public static byte[] AllocateLarge(int bytes)
-    {
-        try
-        {
-            return GC.AllocateUninitializedArray<byte>(bytes);
-        }
-        catch (OutOfMemoryException) when (bytes <= Array.MaxLength)
-        {
-            GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
-            return GC.AllocateUninitializedArray<byte>(bytes);
-        }
-    }
-
     /// <summary>Whether the process is Ottla's own program. It is false where an application embeds a node.</summary>
     public static bool IsOwnProcess { get; set; }
 

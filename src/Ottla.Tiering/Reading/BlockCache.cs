@@ -333,7 +333,7 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
             Remove(victim);
         }
 
-        block.Buffer = reusableBuffer ?? GC.AllocateUninitializedArray<byte>(BufferBytes(block));
+        block.Buffer = reusableBuffer ?? LargeArrays.Allocate(BufferBytes(block));
         block.LastUsedMs = time.MonotonicMs();
         _blocksWithBuffer.Add(block);
         Bytes += ChargedBytes(block);

@@ -217,10 +217,7 @@ public sealed class PrometheusTextWriter : ISamples, IDisposable
         if (_buffer.Length - _length < count)
         {
             var bytes = Math.Max(_length + count, 2 * _buffer.Length);
-            var larger =
-                bytes <= PooledBytesMax
-                    ? ArrayPool<byte>.Shared.Rent(bytes)
-                    : GC.AllocateUninitializedArray<byte>(bytes);
+            var larger = bytes <= PooledBytesMax ? ArrayPool<byte>.Shared.Rent(bytes) : LargeArrays.Allocate(bytes);
             Written.Span.CopyTo(larger);
             ReturnBuffer();
             _buffer = larger;

@@ -350,7 +350,7 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
         var length = command.Records.Length;
         _copiedBytes += length;
         var isPooled = length <= PooledCopyBytesMax;
-        var copy = isPooled ? ArrayPool<byte>.Shared.Rent(length) : GC.AllocateUninitializedArray<byte>(length);
+        var copy = isPooled ? ArrayPool<byte>.Shared.Rent(length) : LargeArrays.Allocate(length);
         command.Records.CopyTo(copy);
         return ApplyOnDiskThread(partition, command with { Records = copy.AsMemory(0, length) }, Release);
 
