@@ -124,7 +124,7 @@ spec:
                   app.kubernetes.io/name: ottla
       containers:
         - name: ottla
-          image: registry.example.com/ottla:0.5.0
+          image: registry.example.com/ottla:0.6.0
           securityContext:
             allowPrivilegeEscalation: false
             capabilities: { drop: [ALL] }

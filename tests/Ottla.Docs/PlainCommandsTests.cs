@@ -25,7 +25,7 @@ public sealed partial class PlainCommandsTests
         "dotnet run --project tests/Ottla.Races -- partition 1 1000",
         "chown -R 1000 FOLDER",
         "packaging/image/build ottla:arm64 arm64",
-        "buildah push ottla:latest docker://registry.example.com/ottla:0.5.0",
+        "buildah push ottla:latest docker://registry.example.com/ottla:0.6.0",
         "kubectl apply -f packaging/kubernetes/ottla.yaml",
         "kubectl create secret generic ottla-security"
             + " --from-file=keystore.pem,secure/ca.pem,secure/crl.pem,secure/node-1/security.properties",
