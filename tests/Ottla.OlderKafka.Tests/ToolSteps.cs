@@ -31,6 +31,7 @@ internal static class ToolSteps
             .. Topics(kind),
             .. Records(),
             .. Groups(),
+            .. RecordSets(),
             .. NewerGroups(),
             .. Transactions(),
             .. Configs(),
@@ -107,6 +108,18 @@ internal static class ToolSteps
                 "streams-application-reset @ --application-id app --input-topics t --force",
                 "Topic: t Partition: 0 Offset: 1"
             ),
+        ];
+
+    private static Step[] RecordSets() =>
+        [
+            Read("records find @ --topic t --filter three", "three(?s:.*)1 match"),
+            Change("topics @ --create --topic copied --replication-factor 2", "Created"),
+            Read("records copy @ --topic t --to-topic copied", "--execute"),
+            Change("records copy @ --topic t --to-topic copied --execute", "Copied 2 records"),
+            Change("records export @ --topic copied --file /copied.jsonl", "Exported 2 records"),
+            Change("records import @ --file /copied.jsonl --execute", "Imported 2 records"),
+            Read("get-offsets @ --topic copied", "copied:0:4"),
+            Change("records erase @ --topic c --key 0 --execute", "Wrote a tombstone"),
         ];
 
     private static Step[] NewerGroups() =>
@@ -291,6 +304,11 @@ internal static class ToolSteps
             Read("doctor @ --topic t"),
             Refused("clients @", NeedsOttla),
             Refused("clients @ --topic t", NeedsOttla),
+            Refused("history changes @", NeedsOttla),
+            Refused("history lag @ --group g", NeedsOttla),
+            Refused("history topics @", NeedsOttla),
+            Refused("history disk @", NeedsOttla),
+            Change("doctor @ --bundle /bundle.zip", "bundle.zip"),
             Refused("scrub @", NeedsOttla),
             Refused("remote-metadata @ --override rsm.config.storage.root=/store", "no tiered topic"),
             Refused("mirror @ --describe", NeedsOttla),
