@@ -9,9 +9,9 @@ namespace Ottla.Log.Segments;
 /// Iterates over the batches of a file and reads their full contents, for recovery and for inspecting records.
 /// </summary>
 /// <remarks>
-/// Not thread-safe. The buffer grows to the largest batch, so a corrupt length can cost as much memory as the rest of
-/// the file until the scan ends. Small buffers are pooled; large ones are left to the garbage collector, so that the
-/// pool does not retain them. <see cref="Bytes"/> is valid until the next call of <see cref="Next"/>.
+/// Not thread-safe. The buffer grows to the largest batch that is read. Small buffers are pooled; large ones are left
+/// to the garbage collector, so that the pool does not retain them. <see cref="Bytes"/> is valid until the next call of
+/// <see cref="Next"/>.
 /// </remarks>
 public sealed class BatchScanner(
     IStorageFile file,
@@ -28,10 +28,10 @@ public sealed class BatchScanner(
     private const int RentedBytesMax = 2 << 20;
 
     /// <summary>
-    /// A larger batch has its CRC checked in chunks before it gets a buffer, because a damaged length could exhaust the
-    /// heap.
+    /// A larger batch has its CRC checked in chunks, and gets a buffer only if its bytes are needed. Otherwise a
+    /// damaged length could exhaust the heap.
     /// </summary>
-    private const int UncheckedBytesMax = 8 << 20;
+    private const int BufferedBytesMax = 8 << 20;
 
     private byte[] _buffer = ArrayPool<byte>.Shared.Rent(
         Math.Clamp(endPosition - position, BatchHeader.Size, bufferBytes)
@@ -58,14 +58,25 @@ public sealed class BatchScanner(
     /// </summary>
     public BatchesEnd StopReason { get; private set; }
 
-    public ReadOnlySpan<byte> Bytes => _buffer.AsSpan(Position - _bufferFilePosition, _header.SizeInBytes);
+    /// <summary>A large batch is read only here, so that many threads can recover logs in a small heap.</summary>
+    /// <exception cref="IOException">The file has become shorter.</exception>
+    public ReadOnlySpan<byte> Bytes
+    {
+        get
+        {
+            var bytes = Read(Position, _header.SizeInBytes);
+            if (bytes.Length < _header.SizeInBytes)
+                throw new IOException($"The file now ends within the batch at position {Position}.");
+            return bytes;
+        }
+    }
 
     public bool Next(bool checkCrc = false)
     {
         var remaining = endPosition - NextPosition;
         if (remaining <= 0)
             return Stop(BatchesEnd.Whole);
-        var bytes = ReadAhead(Math.Min(remaining, BatchHeader.Size));
+        var bytes = Read(NextPosition, Math.Min(remaining, BatchHeader.Size));
         if (bytes.Length < BatchHeader.BytesUpToMagic)
             return Stop(BatchesEnd.Incomplete);
         if (!BatchHeader.TryRead(bytes, out _header))
@@ -75,13 +86,11 @@ public sealed class BatchScanner(
         // length is corrupt.
         if (_header.BatchLength > remaining - BatchHeader.OverheadBytes)
             return Stop(BatchesEnd.Incomplete);
-        if (checkCrc && _header.SizeInBytes > UncheckedBytesMax && !HasValidCrcInFile())
-            return Stop(BatchesEnd.WrongCrc);
-        bytes = ReadAhead(_header.SizeInBytes);
-        if (bytes.Length < _header.SizeInBytes)
-            return Stop(BatchesEnd.Incomplete);
-        if (checkCrc && !_header.HasValidCrc(bytes))
-            return Stop(BatchesEnd.WrongCrc);
+
+        var isLarge = _header.SizeInBytes > BufferedBytesMax && _header.Magic == BatchHeader.MagicLatest;
+        var outcome = isLarge ? CheckInFile(checkCrc) : ReadAndCheck(checkCrc);
+        if (outcome != BatchesEnd.Whole)
+            return Stop(outcome);
         Position = NextPosition;
         NextPosition += _header.SizeInBytes;
         return true;
@@ -111,13 +120,24 @@ public sealed class BatchScanner(
         ReturnBuffer();
     }
 
-    /// <summary>
-    /// Checks the CRC in chunks, without buffering the whole batch. Legacy messages are not checked here.
-    /// </summary>
+    private BatchesEnd ReadAndCheck(bool checkCrc)
+    {
+        var bytes = Read(NextPosition, _header.SizeInBytes);
+        if (bytes.Length < _header.SizeInBytes)
+            return BatchesEnd.Incomplete;
+        return checkCrc && !_header.HasValidCrc(bytes) ? BatchesEnd.WrongCrc : BatchesEnd.Whole;
+    }
+
+    private BatchesEnd CheckInFile(bool checkCrc)
+    {
+        if (checkCrc)
+            return HasValidCrcInFile() ? BatchesEnd.Whole : BatchesEnd.WrongCrc;
+        return file.Length - NextPosition >= _header.SizeInBytes ? BatchesEnd.Whole : BatchesEnd.Incomplete;
+    }
+
+    /// <summary>Checks the CRC in chunks, without buffering the whole batch.</summary>
     private bool HasValidCrcInFile()
     {
-        if (_header.Magic < BatchHeader.MagicLatest)
-            return true;
         // Invalidate the buffered bytes, because the buffer is reused for the chunks.
         Seek(NextPosition);
         // The CRC covers everything from the attributes field to the end of the batch.
@@ -135,12 +155,11 @@ public sealed class BatchScanner(
     }
 
     /// <summary>
-    /// Returns this many bytes from <see cref="NextPosition"/> on, or fewer at the end of the file. It refills or grows
-    /// the buffer as needed.
+    /// Returns this many bytes, or fewer at the end of the file. It refills or grows the buffer as needed.
     /// </summary>
-    private ReadOnlySpan<byte> ReadAhead(int length)
+    private ReadOnlySpan<byte> Read(int from, int length)
     {
-        var index = NextPosition - _bufferFilePosition;
+        var index = from - _bufferFilePosition;
         if (index + length > _bufferedBytes)
         {
             if (length > _buffer.Length)
@@ -149,11 +168,8 @@ public sealed class BatchScanner(
                 _buffer = length > RentedBytesMax ? LargeArrays.Allocate(length) : ArrayPool<byte>.Shared.Rent(length);
             }
 
-            _bufferFilePosition = NextPosition;
-            _bufferedBytes = file.ReadFully(
-                NextPosition,
-                _buffer.AsSpan(0, Math.Min(_buffer.Length, endPosition - NextPosition))
-            );
+            _bufferFilePosition = from;
+            _bufferedBytes = file.ReadFully(from, _buffer.AsSpan(0, Math.Min(_buffer.Length, endPosition - from)));
             index = 0;
         }
 
