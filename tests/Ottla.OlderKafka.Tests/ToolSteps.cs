@@ -112,7 +112,7 @@ internal static class ToolSteps
 
     private static Step[] RecordSets() =>
         [
-            Read("records find @ --topic t --filter three", "three(?s:.*)1 match"),
+            Read("records find @ --topic t --filter three", "three(?s:.*)Found 1 record"),
             Change("topics @ --create --topic copied --replication-factor 2", "Created"),
             Read("records copy @ --topic t --to-topic copied", "--execute"),
             Change("records copy @ --topic t --to-topic copied --execute", "Copied 2 records"),

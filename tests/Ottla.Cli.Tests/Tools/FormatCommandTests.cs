@@ -25,6 +25,11 @@ public sealed class FormatCommandTests
         "MkU3OEVBNTcwNTJENDM2Qg",
         "-t MkU3OEVBNTcwNTJENDM2Qg -c 'my node.properties' --ignore-formatted"
     )]
+    [InlineData(
+        "process.roles=broker,controller\ncontroller.quorum.voters=1@h:9093,2@i:9093,3@j:9093",
+        null,
+        "-t CLUSTER_ID -c 'my node.properties'"
+    )]
     public void The_suggested_command_includes_all_required_options(string lines, string? clusterId, string options)
     {
         var loaded = BrokerSettings.Load(new StaticConfigBuilder().AddFile("f", Listeners + lines).Build());

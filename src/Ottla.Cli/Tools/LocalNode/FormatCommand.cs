@@ -8,6 +8,10 @@ namespace Ottla.Cli.Tools.LocalNode;
 /// </summary>
 public static class FormatCommand
 {
+    private const string IdHint =
+        "Use the same cluster id on all nodes of a cluster. If the cluster exists, take cluster.id from the "
+        + "meta.properties of another node. For a new one, run ottla storage random-uuid once.";
+
     /// <param name="file">The properties file, as the user named it.</param>
     /// <param name="node">The settings from that file.</param>
     /// <param name="clusterId">
@@ -23,7 +27,9 @@ public static class FormatCommand
     public static string For(string file, NodeSettings node, string? clusterId, string? user)
     {
         var asUser = string.IsNullOrEmpty(user) ? "" : $"runuser -u {ShellWord.Quote(user)} -- ";
-        var id = clusterId is null ? "$(ottla storage random-uuid)" : ShellWord.Quote(clusterId);
+        var isSingleNode = node.IsController && node.IsBroker && node.Voters.Count <= 1;
+        var unknownId = isSingleNode ? "$(ottla storage random-uuid)" : "CLUSTER_ID";
+        var id = clusterId is null ? unknownId : ShellWord.Quote(clusterId);
         var needsStandalone = node.IsController && node.Voters.Count == 0;
         var standaloneOption = needsStandalone ? " --standalone" : "";
         var ignoreFormattedOption = clusterId is null ? "" : " --ignore-formatted";
@@ -31,13 +37,12 @@ public static class FormatCommand
             $"{asUser}ottla storage format -t {id} -c {ShellWord.Quote(file)}{standaloneOption}{ignoreFormattedOption}";
 
         // A node that is its own only static voter needs no advice about other nodes.
-        var isSingleNode = node.IsController && node.IsBroker && node.Voters.Count <= 1;
         if (isSingleNode && !needsStandalone)
             return $"Format it with:\n\n    {command}\n";
 
         var joinHint = needsStandalone
             ? "\nFor a controller that joins an existing quorum, use --no-initial-controllers instead of --standalone."
             : "";
-        return $"Format it with:\n\n    {command}\n\nUse the same cluster id on all nodes of a cluster.{joinHint}";
+        return $"Format it with:\n\n    {command}\n\n{IdHint}{joinHint}";
     }
 }

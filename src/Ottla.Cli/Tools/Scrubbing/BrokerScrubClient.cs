@@ -73,7 +73,9 @@ internal sealed class BrokerScrubClient(AdminClient admin, int broker, IReadOnly
             var lacksService = Status is null && ServiceCalls.WasClosed(failure);
             _consecutiveFailures++;
             if (_consecutiveFailures == FailuresMax)
-                IncompleteReason = lacksService ? "it runs Apache Kafka" : Failures.Message(failure);
+                IncompleteReason = lacksService
+                    ? "it runs Apache Kafka, and a scrub needs Ottla"
+                    : Failures.Message(failure);
             return [];
         }
     }
