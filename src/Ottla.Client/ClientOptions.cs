@@ -1,5 +1,6 @@
 using Ottla.Client.Settings;
 using Ottla.Network;
+using Ottla.Network.Links;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 using Ottla.Security;
@@ -127,6 +128,11 @@ public sealed record ClientOptions
     /// block.
     /// </remarks>
     public Func<int, bool>? AdmitsAnswer { get; init; }
+
+    /// <summary>
+    /// Bounds the responses on the connections for records. Each of those responses must be disposed.
+    /// </summary>
+    internal IResponseMemory? RecordMemory { get; init; }
 
     /// <summary>
     /// Reads the settings that all clients share by their Kafka names (<c>bootstrap.servers</c>, <c>client.id</c>,

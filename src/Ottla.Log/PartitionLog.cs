@@ -6,6 +6,7 @@ using Ottla.Log.Retention;
 using Ottla.Log.Segments;
 using Ottla.Log.State;
 using Ottla.Log.Truncation;
+using Ottla.Protocol.Extensions;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Files;
 
@@ -57,6 +58,11 @@ public sealed class PartitionLog
     public string Directory => _state.Folder.Path;
 
     public LogSettings Settings => _state.Settings;
+
+    /// <summary>Waits for the memory to decompress one batch, which counts until the result is disposed.</summary>
+    /// <remarks>The buffer doubles, and the previous one exists until it is copied.</remarks>
+    public ValueTask<IDisposable> BorrowForDecompression(int bytesMax, MemoryUse use, CancellationToken cancellation) =>
+        _state.Context.Memory.Borrow(bytesMax * 3L / 2, use, cancellation);
 
     /// <summary>The recovery work that <see cref="Open"/> did.</summary>
     internal LogRecovery Recovery { get; private set; }

@@ -38,6 +38,9 @@ public readonly record struct MemoryBudget(long HeapBytes)
     /// <summary>The read and write buffers of all log cleaner threads.</summary>
     public int CleanerIoBytes => Share(32);
 
+    /// <summary>The log cleaner's threads. Each can decompress a batch, whose default limit is 64 MiB.</summary>
+    public int CleanerThreads => (int)Math.Clamp(HeapBytes / (256 << 20), 1, int.MaxValue);
+
     /// <summary>One request.</summary>
     public int RequestBytes => Share(4);
 
@@ -57,7 +60,8 @@ public readonly record struct MemoryBudget(long HeapBytes)
     public int ReceivedFetchBytes => Share(32);
 
     /// <summary>
-    /// The usual responses of all replica fetchers. Their copies for slow logs may take as much again.
+    /// The usual responses of all replica fetchers. Their copies for slow logs may take as much again, and so may the
+    /// responses of all mirrors.
     /// </summary>
     public long FetcherBytes => HeapBytes / 16;
 
@@ -81,6 +85,12 @@ public readonly record struct MemoryBudget(long HeapBytes)
 
     /// <summary>The large responses that wait for their clients to read them.</summary>
     public long UnreadResponseBytes => HeapBytes / 4;
+
+    /// <summary>The responses that describe many configs, while they are being built.</summary>
+    public long BuiltResponseBytes => HeapBytes / 16;
+
+    /// <summary>The consumers' fetches of many partitions that wait for records.</summary>
+    public long WaitingFetchBytes => HeapBytes / 8;
 
     /// <summary>The working memory of the codecs, which lies mostly outside the heap.</summary>
     public long CodecBytes => HeapBytes / 16;

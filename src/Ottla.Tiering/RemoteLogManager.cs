@@ -55,11 +55,12 @@ public sealed class RemoteLogManager : IAsyncDisposable
         // This wrapper adds a timeout to each request.
         _store = new DeadlineStore(store, host.Time);
         var disk = new BlockingWork("remote-copy", DiskThreads, host.Loops, host.Fault);
-        var readBytesMax = (int)Math.Min(host.HeapBytes / 4, Array.MaxLength);
+        var readBytesMax = (int)Math.Min(host.Memory.Budget.HeapBytes / 4, Array.MaxLength);
         var objects = new SegmentObjects(_store, host.Settings().Store, readBytesMax);
         Activity = new RemoteActivity(host.Time, host.Log);
         _metadata = new RemoteMetadata(host, disk);
         _readContext = new ReadContext(host, objects, _metadata, Activity, _stopping.Token);
+        host.Memory.Count(() => _readContext.Cache.Bytes);
         _leaderContext = new LeaderContext(host, objects, _metadata, Activity, disk, _stopping.Token);
         _deletedTopicCleaner = new DeletedTopicCleaner(_leaderContext);
     }

@@ -4,6 +4,7 @@ using Ottla.Metadata.Image;
 using Ottla.Network.Connections;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Capacity;
 using Ottla.Runtime.Files;
 using Ottla.Runtime.Loops;
 
@@ -45,8 +46,8 @@ public sealed class TieringHost
     /// <summary>The log directory for the snapshot of the segment metadata.</summary>
     public required string Directory { get; init; }
 
-    /// <summary>The process's memory limit.</summary>
-    public required long HeapBytes { get; init; }
+    /// <summary>Limits and counts the cache of remote reads.</summary>
+    public required MemoryLedger Memory { get; init; }
 
     public required TimeProvider Time { get; init; }
 

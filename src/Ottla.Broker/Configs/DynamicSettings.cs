@@ -23,7 +23,7 @@ internal sealed class DynamicSettings(BrokerSettings initial)
     public static CleanerOptions GetCleanerOptions(BrokerSettings settings, MemoryBudget memory) =>
         new()
         {
-            Threads = settings.Log.CleanerThreads,
+            Threads = Math.Min(settings.Log.CleanerThreads, memory.CleanerThreads),
             BackoffMs = settings.Log.CleanerBackoffMs,
             DedupeBufferBytes = Math.Min(settings.Log.CleanerDedupeBufferBytes, memory.CleanerKeyBytes),
             LoadFactor = settings.Log.CleanerIoBufferLoadFactor,

@@ -12,6 +12,7 @@ using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 using Ottla.Runtime.Awaiting;
+using Ottla.Runtime.Capacity;
 using Ottla.Runtime.Files;
 using Ottla.Security.Authorization;
 
@@ -88,6 +89,8 @@ internal sealed class Fetch(
 
     public required LeadershipProof LeadershipProof { get; init; }
 
+    public required WaitingFetches Waiting { get; init; }
+
     /// <inheritdoc cref="FetchReader.OpenFiles"/>
     public required FileCache OpenFiles { get; init; }
 
@@ -107,7 +110,13 @@ internal sealed class Fetch(
             return ConfirmLeadershipAndRespond(plan, reader, context);
         var waitMs = Math.Max(request.MaxWaitMs, reader.RemoteWaitMs);
         if (!reader.IsReadyToRespond && waitMs > 0 && reader.HasPartitionsToWaitFor)
-            return WaitAndRespond(plan, reader, waitMs, context);
+        {
+            ByteSemaphore.Lease? memory = null;
+            if (source.IsFollower || Waiting.TryAdmit(plan.Entries.Count, out memory))
+                return WaitAndRespond(plan, reader, waitMs, memory, context);
+            context.Throttle(kind: null, Math.Min(waitMs, WaitingFetches.PauseMsMax));
+        }
+
         using (reader)
             return new(BuildResponse(plan, reader, context));
     }
@@ -151,6 +160,7 @@ internal sealed class Fetch(
         FetchPlan plan,
         FetchReader reader,
         int waitMs,
+        ByteSemaphore.Lease? memory,
         RequestContext context
     )
     {
@@ -194,6 +204,7 @@ internal sealed class Fetch(
         }
         finally
         {
+            memory?.Release();
             leaderDelay?.Dispose();
             plan.Watch.EndWait(waiter);
             plan.StopWatchingIfSessionless();

@@ -8,6 +8,7 @@ using Ottla.Metadata.Records;
 using Ottla.Protocol.Extensions;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Capacity;
 using ConfigResource = Ottla.Metadata.Image.ConfigResource;
 
 namespace Ottla.Broker.Handlers;
@@ -26,12 +27,37 @@ internal sealed class DescribeConfigs(
     PublishedMetadata cluster,
     DynamicSettings settings,
     BrokerLoggers loggers,
-    BrokerStatusSource? statusSource
+    BrokerStatusSource? statusSource,
+    MemoryLedger memory,
+    TimeProvider time
 ) : IHandler<DescribeConfigsRequest, DescribeConfigsResponse>
 {
+    /// <summary>A topic's configs with their synonyms and documentation, as objects and encoded.</summary>
+    private const int BytesPerResource = 24 << 10;
+
+    /// <summary>A smaller request never waits for memory.</summary>
+    private const int UncountedResourcesMax = 16;
+
+    private readonly ByteSemaphore _largeResponses = memory.CreateShare(memory.Budget.BuiltResponseBytes);
+
     public static VersionRange Versions => new(1, 4);
 
-    public ValueTask<DescribeConfigsResponse?> Handle(DescribeConfigsRequest request, RequestContext context)
+    public ValueTask<DescribeConfigsResponse?> Handle(DescribeConfigsRequest request, RequestContext context) =>
+        request.Resources.Count > UncountedResourcesMax ? WaitAndDescribe(request, context) : new(Describe(request));
+
+    private async ValueTask<DescribeConfigsResponse?> WaitAndDescribe(
+        DescribeConfigsRequest request,
+        RequestContext context
+    )
+    {
+        var startedAt = time.GetTimestamp();
+        var bytes = (long)request.Resources.Count * BytesPerResource;
+        context.ResponseMemory = await _largeResponses.Take(bytes).ConfigureAwait(false);
+        memory.Shortages.RecordWait(MemoryUse.BuiltResponses, startedAt);
+        return Describe(request);
+    }
+
+    private DescribeConfigsResponse Describe(DescribeConfigsRequest request)
     {
         var response = new DescribeConfigsResponse();
         foreach (var resource in request.Resources)
@@ -65,7 +91,7 @@ internal sealed class DescribeConfigs(
             response.Results.Add(result);
         }
 
-        return new(response);
+        return response;
     }
 
     private IReadOnlyList<ConfigEntry> DescribeResource(

@@ -332,9 +332,12 @@ internal sealed class Connection
     {
         await DrainPipelineAndFlush().ConfigureAwait(false);
         _state = State.Muted;
-        var exceeded = _context.Quotas?.Describe(_context.ThrottledBy, _context.Principal.Name, _context.ClientId);
-        if (exceeded is (var quota, var limit))
+        if (_context is { ThrottledBy: { } kind, Quotas: { } quotas })
+        {
+            var (quota, limit) = quotas.Describe(kind, _context.Principal.Name, _context.ClientId);
             _context.RecordIncident(new IncidentCause(IncidentKind.Throttling, quota), limit);
+        }
+
         var throttle = TimeSpan.FromMilliseconds(_context.ThrottleMs);
         await Task.Delay(throttle, _time, _context.Stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _state = State.Reading;

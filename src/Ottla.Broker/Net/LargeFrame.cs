@@ -196,6 +196,14 @@ internal sealed class LargeFrame : IUploader, IDisposable
         if (TryPass())
             return null;
 
+        var startedAt = _memory.Time.GetTimestamp();
+        var lease = await WaitInQueue(semaphore, amount).ConfigureAwait(false);
+        _memory.Ledger.Shortages.RecordWait(MemoryUse.LargeRequests, startedAt);
+        return lease;
+    }
+
+    private async ValueTask<ByteSemaphore.Lease?> WaitInQueue(ByteSemaphore semaphore, long amount)
+    {
         var waiter = semaphore.Enqueue(amount);
         _memory.Uploads.StartChecks();
         for (var interval = _firstPassCheck; ; interval = Shorter(2 * interval, _passCheckIntervalMax))

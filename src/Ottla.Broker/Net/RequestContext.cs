@@ -10,6 +10,7 @@ using Ottla.Protocol.Acls;
 using Ottla.Protocol.Extensions;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
+using Ottla.Runtime.Capacity;
 using Ottla.Runtime.Loops;
 using Ottla.Runtime.Network;
 using Ottla.Security;
@@ -113,8 +114,11 @@ public sealed class RequestContext : IDisposable
     /// </summary>
     public int ThrottleMs { get; private set; }
 
-    /// <summary>The quota with the longest throttle time. Valid only if the client is throttled.</summary>
-    public QuotaKind ThrottledBy { get; private set; }
+    /// <summary>
+    /// The quota with the longest throttle time, or null for a shortage of memory. Valid only if the client is
+    /// throttled.
+    /// </summary>
+    public QuotaKind? ThrottledBy { get; private set; }
 
     /// <summary>Whether another node sent the request for internal work, which is exempt from quotas.</summary>
     public bool IsInterBroker { get; set; }
@@ -133,6 +137,11 @@ public sealed class RequestContext : IDisposable
     public RequestArena Arena { get; set; } = RequestArena.None;
 
     internal ConnectionArenas Arenas { get; } = new();
+
+    /// <summary>
+    /// The memory that a handler has taken for a large response. It is released once that is encoded.
+    /// </summary>
+    internal ByteSemaphore.Lease? ResponseMemory { get; set; }
 
     /// <summary>
     /// Whether the current request was stuck, for example on a hung disk, and another thread has sent an error response
@@ -246,6 +255,7 @@ public sealed class RequestContext : IDisposable
     public void EndRequest()
     {
         Request = null;
+        ReleaseResponseMemory();
         Arenas.Release(Arena);
         Arena = RequestArena.None;
     }
@@ -258,7 +268,7 @@ public sealed class RequestContext : IDisposable
     }
 
     /// <summary>Throttles the client for at least this long.</summary>
-    public void Throttle(QuotaKind kind, int ms)
+    public void Throttle(QuotaKind? kind, int ms)
     {
         if (ms > ThrottleMs)
             (ThrottleMs, ThrottledBy) = (ms, kind);
@@ -300,8 +310,15 @@ public sealed class RequestContext : IDisposable
     public void Dispose()
     {
         Closed?.Invoke();
+        ReleaseResponseMemory();
         Arenas.AbandonAll();
         Timer?.EndWait();
         _abortSource?.Dispose();
+    }
+
+    private void ReleaseResponseMemory()
+    {
+        ResponseMemory?.Release();
+        ResponseMemory = null;
     }
 }

@@ -40,8 +40,11 @@ internal static class TimeLookups
             if (partition.Hosted?.Directory is { } directory)
             {
                 slot = await directory.TimeLookupSlots.Take(1, CancellationToken.None).ConfigureAwait(false);
-                memory = await directory
-                    .Context.Memory.Borrow(BytesMaxOf(log), MemoryUse.TimeLookups, CancellationToken.None)
+                memory = await log.BorrowForDecompression(
+                        log.Settings.DecompressedBytesMax,
+                        MemoryUse.TimeLookups,
+                        CancellationToken.None
+                    )
                     .ConfigureAwait(false);
             }
 
@@ -68,7 +71,4 @@ internal static class TimeLookups
             slot?.Release();
         }
     }
-
-    /// <summary>The buffer of a decompressed batch doubles, and the previous one exists until it is copied.</summary>
-    private static long BytesMaxOf(PartitionLog log) => log.Settings.DecompressedBytesMax * 3L / 2;
 }

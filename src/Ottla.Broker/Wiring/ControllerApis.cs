@@ -49,7 +49,7 @@ internal static class ControllerApis
             Serve.With<FetchRequest, FetchResponse, QuorumFetch>(new(quorum)),
             Serve.With<ApiVersionsRequest, ApiVersionsResponse, ApiVersions>(versions),
             Serve.With<DescribeConfigsRequest, DescribeConfigsResponse, DescribeConfigs>(
-                new(metadata, node.DynamicSettings, node.Loggers, statusSource: null)
+                new(metadata, node.DynamicSettings, node.Loggers, statusSource: null, node.Memory, node.Host.Time)
             ),
             Serve.With<VoteRequest, VoteResponse, Vote>(new(quorum)),
             Serve.With<BeginQuorumEpochRequest, BeginQuorumEpochResponse, BeginQuorumEpoch>(new(quorum)),

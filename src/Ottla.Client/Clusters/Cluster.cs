@@ -464,7 +464,13 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
         // (KIP-1242). Brokers do not accept a node ID alone, so neither is sent while the cluster ID is unknown, as it
         // can be when a coordinator is contacted first.
         var clusterId = options.ChecksNodes && options.Rebootstraps ? _metadata.ClusterId : null;
-        return _linkOptions with { Traffic = traffic, ClusterId = clusterId, NodeId = clusterId is null ? -1 : id };
+        return _linkOptions with
+        {
+            Traffic = traffic,
+            ClusterId = clusterId,
+            NodeId = clusterId is null ? -1 : id,
+            Memory = purpose == ConnectionPurpose.Data ? options.RecordMemory : null,
+        };
     }
 
     /// <summary>

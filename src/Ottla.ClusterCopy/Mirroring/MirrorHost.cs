@@ -4,6 +4,7 @@ using Ottla.ClusterCopy.Importing;
 using Ottla.ClusterCopy.Mirroring.Model;
 using Ottla.Configuration.Effective;
 using Ottla.Network;
+using Ottla.Network.Links;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 using Ottla.Runtime;
@@ -97,6 +98,9 @@ public sealed class MirrorHost
 
     /// <summary>The network platform, without the broker's credentials.</summary>
     public required NetworkPlatform Platform { get; init; }
+
+    /// <summary>Bounds the fetch responses of all mirrors.</summary>
+    public required FetcherMemory FetcherMemory { get; init; }
 
     public required SecurityEnvironment Security { get; init; }
 

@@ -153,6 +153,7 @@ public sealed class SourceCluster(MirrorDefinition definition, MirrorHost host) 
             options with
             {
                 ApiTimeoutMs = Math.Min(options.ApiTimeoutMs, ApiTimeoutMsMax),
+                RecordMemory = host.FetcherMemory,
             },
             host.Platform
         );

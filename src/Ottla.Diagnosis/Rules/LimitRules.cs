@@ -44,6 +44,8 @@ internal static class LimitRules
     private static string EffectOf(MemoryUse use) =>
         use switch
         {
+            MemoryUse.WaitingFetches =>
+                "The broker responds at once and throttles the consumers, so records arrive later.",
             MemoryUse.Connections => "The broker refuses new clients.",
             MemoryUse.UnreadResponses => "The broker disconnects clients, which then retry.",
             _ => $"Some have waited {MemoryShortages.NotableWait.TotalSeconds} s or more.",

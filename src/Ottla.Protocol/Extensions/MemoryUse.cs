@@ -9,6 +9,10 @@ public enum MemoryUse
     Recompression,
     UnreadResponses,
     Connections,
+    MirroredBatches,
+    DeadLetters,
+    WaitingFetches,
+    BuiltResponses,
 }
 
 public static class MemoryUses
@@ -23,6 +27,10 @@ public static class MemoryUses
             MemoryUse.Recompression => "batches that are validated or recompressed",
             MemoryUse.UnreadResponses => "responses that clients have not read",
             MemoryUse.Connections => "connections",
+            MemoryUse.MirroredBatches => "large mirrored batches",
+            MemoryUse.DeadLetters => "batches from which dead letters are made",
+            MemoryUse.WaitingFetches => "fetches that wait for records",
+            MemoryUse.BuiltResponses => "large descriptions of configs",
             _ => "other buffers",
         };
 }

@@ -77,6 +77,11 @@ internal sealed partial class RegistryRequests(
         {
             return (RestResponse.Error(400, broken.Message), KeepsAlive: false);
         }
+        catch (OutOfMemoryException)
+        {
+            const string Message = "The node's heap has no room for this request at the moment. Retry it.";
+            return (RestResponse.Error(503, Message), KeepsAlive: false);
+        }
 #pragma warning disable CA1031 // It is logged, and returns 500.
         catch (Exception bug) when (bug is not OperationCanceledException)
 #pragma warning restore CA1031

@@ -118,9 +118,18 @@ public sealed class CollectionPauses : IDisposable
             if (_owner._isDisposed)
                 return;
 
-            // A new object is in the youngest generation, so that every collection finds it.
-            Plant(_owner);
-            _owner.Refresh();
+            try
+            {
+                _owner.Refresh();
+
+                // A new object is in the youngest generation, so that every collection finds it.
+                Plant(_owner);
+            }
+            catch (OutOfMemoryException)
+            {
+                // An exception in a finalizer would end the node, although the heap is full only for a moment.
+                GC.ReRegisterForFinalize(this);
+            }
         }
 
         public static void Plant(CollectionPauses owner) => _ = new Sentinel(owner);

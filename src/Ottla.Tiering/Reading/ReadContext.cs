@@ -32,7 +32,7 @@ internal sealed class ReadContext(
 
     public BlockCache Cache { get; } =
         new(
-            Math.Min(host.Settings().Store.CacheBytes ?? CacheBytesDefault, host.HeapBytes / 4),
+            Math.Min(host.Settings().Store.CacheBytes ?? CacheBytesDefault, host.Memory.Budget.HeapBytes / 4),
             () => host.Settings().ConcurrentReads,
             host.Time,
             host.Fault

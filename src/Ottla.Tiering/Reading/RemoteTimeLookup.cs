@@ -3,6 +3,7 @@ using Ottla.Log;
 using Ottla.Log.Reading;
 using Ottla.Log.Segments;
 using Ottla.Protocol.Batches;
+using Ottla.Protocol.Extensions;
 using Ottla.Protocol.Primitives;
 using Ottla.Tiering.Objects;
 using Ottla.Tiering.Segments;
@@ -40,7 +41,8 @@ internal sealed class RemoteTimeLookup(ReadContext context, PartitionKey key, Re
                     return found;
             }
 
-            var local = log.OffsetForTimestamp(timestampMs);
+            var local = await WithMemory(log, () => log.OffsetForTimestamp(timestampMs), cancellation)
+                .ConfigureAwait(false);
 
             // If local retention deleted segments during the search, their remote copies are searched next.
             if (log.LocalLogStartOffset.Value == localStart)
@@ -52,7 +54,7 @@ internal sealed class RemoteTimeLookup(ReadContext context, PartitionKey key, Re
     /// <summary>The first record with the largest timestamp.</summary>
     public async Task<TimestampedOffset?> WithMaxTimestamp(PartitionLog log, CancellationToken cancellation)
     {
-        var best = log.MaxTimestampOffset();
+        var best = await WithMemory(log, log.MaxTimestampOffset, cancellation).ConfigureAwait(false);
         var parts = await FindRemoteParts(log, 0, log.LocalLogStartOffset.Value, cancellation).ConfigureAwait(false);
 
         // A segment's maximum timestamp may belong to no remaining record, because it came from a deleted record or
@@ -231,7 +233,7 @@ internal sealed class RemoteTimeLookup(ReadContext context, PartitionKey key, Re
             var slice = reader.Read(log, request);
             if (slice.Records is { } records)
             {
-                if (SearchAndRelease(records, search) is { } found)
+                if (await SearchAndRelease(log, records, search, cancellation).ConfigureAwait(false) is { } found)
                     return found;
             }
             else if (slice.Outcome == ReadOutcome.End)
@@ -249,16 +251,34 @@ internal sealed class RemoteTimeLookup(ReadContext context, PartitionKey key, Re
         }
     }
 
-    private static TimestampedOffset? SearchAndRelease(
+    /// <summary>Only the search of batches holds memory, and not the wait for the store.</summary>
+    private static async Task<TimestampedOffset?> WithMemory(
+        PartitionLog log,
+        Func<TimestampedOffset?> search,
+        CancellationToken cancellation
+    )
+    {
+        using var memory = await log.BorrowForDecompression(
+                log.Settings.DecompressedBytesMax,
+                MemoryUse.TimeLookups,
+                cancellation
+            )
+            .ConfigureAwait(false);
+        return search();
+    }
+
+    private static async Task<TimestampedOffset?> SearchAndRelease(
+        PartitionLog log,
         RemoteRecords records,
-        Func<ReadOnlySpan<byte>, TimestampedOffset?> search
+        Func<ReadOnlySpan<byte>, TimestampedOffset?> search,
+        CancellationToken cancellation
     )
     {
         using (records)
         {
             // The lookup will not return to these batches, so the cache may evict their block.
             records.MarkConsumed();
-            return search(records.Span);
+            return await WithMemory(log, () => search(records.Span), cancellation).ConfigureAwait(false);
         }
     }
 

@@ -13,6 +13,7 @@ using Ottla.Protocol.Batches;
 using Ottla.Protocol.Extensions;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Capacity;
 using Ottla.Runtime.Files;
 using Ottla.TestSupport.Nodes;
 
@@ -60,6 +61,7 @@ public sealed class FetchHandlerTests : IHostedTopics
             Pipelining = new(new("cluster", new(1))),
             LeadershipProof = new(() => Task.FromResult(true), TimeProvider.System),
             Delays = new(time),
+            Waiting = new(MemoryLedger.CreateUnlimited(TimeProvider.System)),
         };
         _quotas = new(time, QuotaWindow.Default);
     }

@@ -7,6 +7,7 @@ using Ottla.Broker.Tests.Replication;
 using Ottla.Log;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Capacity;
 using Ottla.Runtime.Files;
 using Ottla.TestSupport.Nodes;
 
@@ -71,6 +72,7 @@ internal sealed class FetchingClient : IHostedTopics
         _handler = new(finder, new FetchSessionCache(10, Time, new Random(1)), Time, () => int.MaxValue)
         {
             Delays = new(TimeProvider.System),
+            Waiting = new(MemoryLedger.CreateUnlimited(TimeProvider.System)),
             OpenFiles = new(new MemoryFileSystem()),
             Pipelining = new(new("cluster", new(1))),
             LeadershipProof = new(() => Task.FromResult(true), TimeProvider.System),

@@ -8,6 +8,7 @@ using Ottla.Broker.Tests.Replication;
 using Ottla.Log;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Capacity;
 using Ottla.Runtime.Files;
 
 namespace Ottla.Broker.Tests.Fetching;
@@ -60,6 +61,7 @@ internal sealed class PartitionFetcher(ReplicaFixture fixture, Partition partiti
             Pipelining = new(new("cluster", new(1))),
             LeadershipProof = new(() => Task.FromResult(true), TimeProvider.System),
             Expirations = Expirations,
+            Waiting = new(MemoryLedger.CreateUnlimited(fixture.Time)),
         };
 
         (request.MaxWaitMs, request.MinBytes, requested.PartitionMaxBytes) = (MaxWaitMs, 1, 1 << 20);

@@ -47,6 +47,32 @@ public sealed class MemoryBudgetTests
     }
 
     [Fact]
+    public async Task A_fetch_without_memory_for_its_wait_gets_a_complete_response_at_once_and_is_throttled()
+    {
+        const int Partitions = 200;
+        await using var node = await TestNode.Start(new MemoryBudget(HeapBytes: 1 << 20));
+        using var first = await node.Connect();
+        using var second = await node.Connect();
+        using var producer = await node.Connect();
+        var topic = await producer.CreateTopic("wide");
+        var fetch = TopicClient.FetchOf(topic, offset: 0, waitMs: 600_000);
+        for (var partition = 1; partition < Partitions; partition++)
+            fetch.Topics[0].Partitions.Add(new() { Partition = partition });
+
+        var waiting = await first.SendAndWaitUntilPending(ApiKey.Fetch, fetch, 13);
+        var refused = await second.Call<FetchResponse>(fetch, 13);
+
+        Assert.Equal((500, Partitions), (refused.ThrottleTimeMs, refused.Responses[0].Partitions.Count));
+        await producer.Produce(topic, Batch.Of("awaited"));
+        var served = await first.Receive<FetchResponse>(waiting, 13);
+        Assert.Equal(["awaited"], Batch.Values(served.Responses[0].Partitions[0].Records));
+
+        // The first fetch has returned its memory.
+        (fetch.Topics[0].Partitions[0].FetchOffset, fetch.MaxWaitMs) = (1, 10);
+        Assert.Equal(0, (await first.Call<FetchResponse>(fetch, 13)).ThrottleTimeMs);
+    }
+
+    [Fact]
     public async Task Recompressed_batches_wait_for_memory_while_earlier_ones_wait_for_their_disk()
     {
         using var disk = new BlockingDisk();

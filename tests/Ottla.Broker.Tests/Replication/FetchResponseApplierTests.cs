@@ -4,6 +4,7 @@ using Ottla.Broker.Replication;
 using Ottla.Broker.Replication.Following;
 using Ottla.Log;
 using Ottla.Protocol.Batches;
+using Ottla.Protocol.Extensions;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
@@ -175,7 +176,7 @@ public sealed class FetchResponseApplierTests : IFetchLoop
             Self = new BrokerId(2),
             SelfEpoch = () => new BrokerEpoch(102),
             Limits = new(),
-            Memory = new(Ledgers.OfHeap(_budget.HeapBytes, _time), _time),
+            Memory = new(Ledgers.OfHeap(_budget.HeapBytes, _time), MemoryUse.ReplicatedBatches, _time),
             RequestTimeoutMs = 30_000,
             LinkOptions = null!,
             Platform = new(null!, _time, new Random(1), fault => throw fault),

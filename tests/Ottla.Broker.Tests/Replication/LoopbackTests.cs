@@ -13,6 +13,7 @@ using Ottla.Broker.Tests.Quotas;
 using Ottla.Log;
 using Ottla.Network;
 using Ottla.Network.Links;
+using Ottla.Protocol.Extensions;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Capacity;
@@ -261,6 +262,7 @@ public sealed class LoopbackTests : IAsyncLifetime
                     new(finder, sessions, TimeProvider.System, () => 10 << 20)
                     {
                         Delays = new(TimeProvider.System),
+                        Waiting = new(MemoryLedger.CreateUnlimited(TimeProvider.System)),
                         OpenFiles = new(new MemoryFileSystem()),
                         Pipelining = new(new("cluster", new(1))),
                         LeadershipProof = new(() => Task.FromResult(true), TimeProvider.System),
@@ -278,7 +280,11 @@ public sealed class LoopbackTests : IAsyncLifetime
                 Self = new BrokerId(id),
                 SelfEpoch = () => new BrokerEpoch(100 + id),
                 Limits = test._limits,
-                Memory = new(Ledgers.OfHeap(HeapBytes, log: FetcherLog), TimeProvider.System),
+                Memory = new(
+                    Ledgers.OfHeap(HeapBytes, log: FetcherLog),
+                    MemoryUse.ReplicatedBatches,
+                    TimeProvider.System
+                ),
                 RequestTimeoutMs = 30_000,
                 LinkOptions = new LinkOptions
                 {

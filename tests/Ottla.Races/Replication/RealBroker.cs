@@ -66,6 +66,7 @@ internal sealed class RealBroker : IHostedTopics
         Fetch = new Fetch(finder, new FetchSessionCache(100, time, new Random(1)), time, () => 1 << 20)
         {
             Delays = new(time),
+            Waiting = new(MemoryLedger.CreateUnlimited(time)),
             OpenFiles = Hosted.Directory.Context.Handles,
             Pipelining = new(metadata),
             LeadershipProof = new(() => Task.FromResult(true), TimeProvider.System),

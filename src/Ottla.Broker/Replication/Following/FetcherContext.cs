@@ -3,6 +3,7 @@ using Ottla.Broker.Cluster.Health;
 using Ottla.Configuration.Settings;
 using Ottla.Network;
 using Ottla.Network.Links;
+using Ottla.Protocol.Extensions;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime;
 using Ottla.Runtime.Capacity;
@@ -59,7 +60,7 @@ internal sealed class FetcherContext
                 WaitMaxMs = settings.Replication.FetchWaitMaxMs,
                 BackoffMs = settings.Replication.FetchBackoffMs,
             },
-            Memory = new FetcherMemory(memory, platform.Time),
+            Memory = new FetcherMemory(memory, MemoryUse.ReplicatedBatches, platform.Time),
             RequestTimeoutMs = settings.Replication.SocketTimeoutMs,
             LinkOptions = new LinkOptions
             {

@@ -114,7 +114,7 @@ internal sealed class DeadLetterBatch(
     /// </summary>
     private bool TryAddLettersForRecords(in InFlightRange range, byte[] batch)
     {
-        using var records = BatchRecords.Open(batch);
+        using var records = BatchRecords.Open(batch, source.DecompressedBytesMax);
         if (records.Header.IsControl)
             return true;
         foreach (var record in records)

@@ -11,6 +11,7 @@ using Ottla.Log;
 using Ottla.Metadata.Image;
 using Ottla.Network.Connections;
 using Ottla.Protocol.Batches;
+using Ottla.Protocol.Extensions;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Logging;
@@ -78,7 +79,7 @@ internal sealed partial class DeadLetterWriter(
             return await CreateDeadLetterTopic(key, source, name).ConfigureAwait(false);
 
         var bytesMax = config.TopicValueOf("max.message.bytes", topicConfigs).AsInt();
-        if (Build(key, source, ranges, groupSettings, bytesMax) is not { } built)
+        if (await Build(key, source, ranges, groupSettings, bytesMax).ConfigureAwait(false) is not { } built)
             return default;
         var (batch, count, lastOffset) = built;
         // There are no letters if the offsets have no records, as with transaction markers.
@@ -127,7 +128,7 @@ internal sealed partial class DeadLetterWriter(
     /// Builds the next batch of letters, with the last source offset that it covers. Returns null if the source log
     /// cannot be read now, so that the write is retried.
     /// </summary>
-    private (byte[] Batch, int Count, long LastSourceOffset)? Build(
+    private async Task<(byte[] Batch, int Count, long LastSourceOffset)?> Build(
         SharePartitionKey key,
         Partition source,
         List<InFlightRange> ranges,
@@ -137,9 +138,17 @@ internal sealed partial class DeadLetterWriter(
     {
         if (source.Log is not { } sourceLog)
             return null;
+        var reader = new SourceBatchReader(source, sourceLog);
+        using var memory = await sourceLog
+            .BorrowForDecompression(reader.DecompressedBytesMax, MemoryUse.DeadLetters, CancellationToken.None)
+            .ConfigureAwait(false);
+
+        // The partition may have been deleted during the wait.
+        if (source.Log != sourceLog)
+            return null;
         using var letters = new DeadLetterBatch(
             key,
-            new SourceBatchReader(source, sourceLog),
+            reader,
             groupSettings,
             bytesMax,
             time.GetUtcNow().ToUnixTimeMilliseconds()

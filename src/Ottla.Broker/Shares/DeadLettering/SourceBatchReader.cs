@@ -1,5 +1,6 @@
 using Ottla.Broker.Replication;
 using Ottla.Log;
+using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 using Ottla.Tiering.Reading;
@@ -31,6 +32,10 @@ internal sealed class SourceBatchReader(Partition partition, PartitionLog log)
     private const int OneBatch = 1;
 
     public string Topic => log.Partition.Topic;
+
+    /// <summary>A small heap does not lower this, because a larger batch gets letters without contents.</summary>
+    public int DecompressedBytesMax =>
+        Math.Max(log.Settings.DecompressedBytesMax, BatchRecords.DecompressedBytesMaxDefault);
 
     /// <summary>Reads the batch that contains the offset, or else the next one.</summary>
     /// <exception cref="IOException">The local log cannot be read.</exception>

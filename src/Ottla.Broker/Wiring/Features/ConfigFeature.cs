@@ -32,7 +32,14 @@ internal sealed class ConfigFeature(NodeParts node, ControllerLink link) : Broke
     public override IEnumerable<Endpoint> Endpoints() =>
         [
             Serve.With<DescribeConfigsRequest, DescribeConfigsResponse, DescribeConfigs>(
-                new(node.PublishedMetadata, node.DynamicSettings, node.Loggers, StatusSource)
+                new(
+                    node.PublishedMetadata,
+                    node.DynamicSettings,
+                    node.Loggers,
+                    StatusSource,
+                    node.Memory,
+                    node.Host.Time
+                )
             ),
             Serve.With<AlterConfigsRequest, AlterConfigsResponse, AlterConfigsAtBroker>(new(link, _validator)),
             Serve.With<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, IncrementalAlterConfigsAtNode>(

@@ -13,6 +13,7 @@ using Ottla.ClusterCopy.Mirroring.Model;
 using Ottla.Configuration.Settings;
 using Ottla.Metadata.Image;
 using Ottla.Network;
+using Ottla.Protocol.Extensions;
 using Ottla.Protocol.Messages;
 using AdminClient = Ottla.Client.Admin.AdminClient;
 
@@ -109,6 +110,7 @@ internal sealed class ImportFeature(
                     ClusterId = node.PublishedMetadata.ClusterId,
                     CurrentView = new MirrorViewCache(node.PublishedMetadata).GetCurrentView,
                     FindLeaderReplica = FindLeaderReplica,
+                    FetcherMemory = new(node.Memory, MemoryUse.MirroredBatches, platform.Time),
                     ConnectToDestination = ConnectToThisCluster,
                     // Marks a mirror's offset commits as sent by a broker, so that they are not audited as offset
                     // resets.

@@ -58,6 +58,7 @@ internal sealed class RecordsFeature(
                 {
                     Expirations = _expirations,
                     Pipelining = _pipelining,
+                    Waiting = new(node.Memory),
                     Delays = replication.Delays,
                     LeadershipProof = new(barrier.WaitUntilCurrent, node.Host.Time),
                     OpenFiles = replication.Logs.All[0].Context.Handles,

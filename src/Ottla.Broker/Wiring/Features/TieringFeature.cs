@@ -65,7 +65,7 @@ internal sealed class TieringFeature : BrokerFeature
                 CreateTopic = topic => topics.Creation.Create(topic, client: null),
                 Files = host.Files,
                 Directory = storage.Logs.All[0].Path,
-                HeapBytes = host.Memory.HeapBytes,
+                Memory = node.Memory,
                 Time = host.Time,
                 NewId = NewId,
                 Loops = host.Loops,

@@ -53,6 +53,19 @@ internal sealed class SourceFetcher(
     /// <summary>Fetches repeatedly, until the source broker leads none of the partitions.</summary>
     public async Task Run(CancellationToken cancellation)
     {
+        host.FetcherMemory.AddFetcher();
+        try
+        {
+            await FetchWhileLeading(cancellation).ConfigureAwait(false);
+        }
+        finally
+        {
+            host.FetcherMemory.RemoveFetcher();
+        }
+    }
+
+    private async Task FetchWhileLeading(CancellationToken cancellation)
+    {
         while (Array.Exists(partitions(), partition => partition.LeaderAtSource?.Broker == sourceBrokerId))
         {
             await AwaitThrottle(cancellation).ConfigureAwait(false);
@@ -122,7 +135,7 @@ internal sealed class SourceFetcher(
         {
             MaxWaitMs = FetchMaxWaitMs,
             MinBytes = 1,
-            MaxBytes = throttle.ResponseBytes,
+            MaxBytes = Math.Min(throttle.ResponseBytes, host.FetcherMemory.RecordBytes),
         };
         EmptyResponses.RequestConfirmedGaps(request);
         var hasBacklog = Array.Exists(positions, position => position.HasBacklog);

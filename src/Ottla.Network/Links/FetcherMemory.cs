@@ -1,29 +1,29 @@
-using Ottla.Network.Links;
 using Ottla.Protocol.Extensions;
 using Ottla.Runtime.Capacity;
 
-namespace Ottla.Broker.Replication.Following;
+namespace Ottla.Network.Links;
 
-/// <summary>Bounds the responses of all replica fetchers of a node. Thread-safe.</summary>
+/// <summary>Bounds the responses of all replica fetchers of a node, or of all its mirrors. Thread-safe.</summary>
 /// <remarks>
 /// Each fetcher has an equal part of its own, and requests no more than fits into it. Fetchers therefore do not depend
 /// on each other, and never on clients. A leader sends a batch that is larger all the same. Such responses wait in
 /// order for a shared pool, and one that exceeds the pool gets all of it. They are also loans of the
 /// <see cref="MemoryLedger"/>, for which they wait a few seconds at most.
 /// </remarks>
-internal sealed class FetcherMemory : IResponseMemory
+public sealed class FetcherMemory : IResponseMemory
 {
     /// <summary>Enough for a few batches of 16 KiB, however many fetchers there are.</summary>
     private const int OwnBytesMin = 64 << 10;
 
     private readonly MemoryLedger _memory;
+    private readonly MemoryUse _use;
     private readonly TimeProvider _time;
     private readonly ByteSemaphore _pool;
     private int _fetcherCount;
 
-    public FetcherMemory(MemoryLedger memory, TimeProvider time)
+    public FetcherMemory(MemoryLedger memory, MemoryUse use, TimeProvider time)
     {
-        (_memory, _time) = (memory, time);
+        (_memory, _use, _time) = (memory, use, time);
         _pool = new ByteSemaphore(memory.Budget.LargeFetchBytes);
 
         // The fetchers' own parts count wholly while there is a fetcher.
@@ -57,7 +57,7 @@ internal sealed class FetcherMemory : IResponseMemory
         var part = await TakeFromPool(bytes, cancellation).ConfigureAwait(false);
         try
         {
-            var loan = await _memory.Borrow(bytes, MemoryUse.ReplicatedBatches, cancellation).ConfigureAwait(false);
+            var loan = await _memory.Borrow(bytes, _use, cancellation).ConfigureAwait(false);
             return new Reservation(part, loan);
         }
         catch (OperationCanceledException)
@@ -76,7 +76,7 @@ internal sealed class FetcherMemory : IResponseMemory
         }
         finally
         {
-            _memory.Shortages.RecordWait(MemoryUse.ReplicatedBatches, startedAt);
+            _memory.Shortages.RecordWait(_use, startedAt);
         }
     }
 
