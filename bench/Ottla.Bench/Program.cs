@@ -10,7 +10,9 @@ using Ottla.Bench.Skewed;
 
 // dotnet run -c Release --project bench/Ottla.Bench -- --filter '*Crc32C*' --job short --inProcess
 static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);
-if (args is ["transfer", var from, var to])
+if (args is [] or ["--help"])
+    Console.WriteLine(Usage.Text);
+else if (args is ["transfer", var from, var to])
     await FileTransfer.Run(from, to);
 else if (args is ["compare", .. var compared])
     Environment.ExitCode = await Comparison.Run(compared);

@@ -13,8 +13,8 @@ public sealed partial class PlainCommandsTests
     [
         "apt install ./artifacts/packages/ottla_*_amd64.deb",
         "dotnet tool install ottla --global --source artifacts/packages",
-        "dotnet run -c Release --project bench/Ottla.Bench -- ARGUMENTS",
-        "dotnet run -c Release --project bench/Ottla.Bench -- compare KAFKA_HOME out/ottla",
+        "dotnet run -c Release --project bench/Ottla.Bench",
+        "dotnet run -c Release --project bench/Ottla.Bench -- compare KAFKA_HOME out/ottla 3 0 0",
         "dotnet tool install ottla --global --source artifacts/feed",
         "dotnet nuget add source \"$PWD/artifacts/feed\" --name ottla",
         "dotnet add package Ottla.Testing",

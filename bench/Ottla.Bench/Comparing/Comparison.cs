@@ -6,7 +6,8 @@ using Ottla.TestSupport.Processes;
 namespace Ottla.Bench.Comparing;
 
 /// <summary>
-/// `compare`: measures Apache Kafka and Ottla alternately, and writes the tables and the chart of the performance page.
+/// `compare`: measures Apache Kafka and Ottla alternately, and writes the table and the chart of the performance page.
+/// It only prints the results of the workloads with keys and zones, and of the long run.
 /// </summary>
 internal static class Comparison
 {
@@ -38,7 +39,7 @@ internal static class Comparison
             if (productionRounds > 0)
                 await CompareProduction(ottla, productionRounds);
             if (minutes > 0)
-                PerformancePage.Replace("long run", await LongRun.Run(ottla, minutes));
+                Print([await DiskReads.Compare(ottla), "", .. await LongRun.Run(ottla, minutes)]);
             return 0;
         }
         catch (Exception fault)
@@ -97,44 +98,27 @@ internal static class Comparison
 
     private static string Caption(int rounds) =>
         (rounds == 1 ? "This is one round" : $"These are the medians of {rounds} rounds")
-        + $" on {PerformancePage.Machine}. The ratio is Ottla divided by Kafka.";
+        + $" on {PerformancePage.Machine}. The ratio is Ottla divided by Kafka, and its range covers the rounds.";
+
+    private static void Print(string[] lines) => Console.WriteLine(string.Join('\n', lines));
 
     private static async Task CompareProduction(string ottla, int rounds)
     {
         var results = new Results();
         foreach (var broker in Enumerable.Range(0, rounds).SelectMany(OrderOf))
             await new ProductionRound(broker, ottla, results).Run();
-        PerformancePage.Replace("production", [Caption(rounds), "", .. results.Table()]);
+        Print([Caption(rounds), "", .. results.Table()]);
     }
 
     private static async Task Compare(string ottla, int rounds)
     {
         var results = new Results();
-        List<double> fresh = [],
-            recycled = [];
-        for (var round = 0; round < rounds; round++)
-        {
-            fresh.Add(WriteFloor.Measure(memory: null));
-            using (var memory = new RecycledMemory(1L << 30))
-                recycled.Add(WriteFloor.Measure(memory));
-            foreach (var broker in OrderOf(round))
-                await new Round(broker, ottla, results).Run();
-        }
+        foreach (var broker in Enumerable.Range(0, rounds).SelectMany(OrderOf))
+            await new Round(broker, ottla, results).Run();
 
-        var diskReads = await DiskReads.Compare(ottla);
+        string[] lines = [Caption(rounds), "", .. results.Table()];
+        Print(lines);
+        PerformancePage.ReplaceComparison(lines);
         await File.WriteAllLinesAsync(PerformancePage.ChartPath, results.Chart());
-        PerformancePage.Replace(
-            "comparison",
-            [
-                Caption(rounds),
-                "",
-                .. results.Table(),
-                "",
-                "**The floor** is the CPU time of a loop that only receives bytes and appends them to a file: "
-                    + $"{Results.Median(fresh):F2} s/GiB, or {Results.Median(recycled):F2} with recycled memory.",
-                "",
-                diskReads,
-            ]
-        );
     }
 }

@@ -1,6 +1,6 @@
 namespace Ottla.Bench.Comparing;
 
-/// <summary>Rewrites the generated parts of docs/performance.md, below the current directory.</summary>
+/// <summary>Rewrites the generated table of docs/performance.md, below the current directory.</summary>
 internal static class PerformancePage
 {
     public const string PagePath = "docs/performance.md";
@@ -12,16 +12,14 @@ internal static class PerformancePage
         $"{Environment.ProcessorCount} cores, {Math.Ceiling(MemoryBytes / (double)(1 << 30))} GiB of memory "
         + $"and Linux {Environment.OSVersion.Version.ToString(2)}";
 
-    /// <summary>Prints the lines, and puts them between the section's two comments.</summary>
-    public static void Replace(string section, IReadOnlyList<string> lines)
+    /// <summary>Puts the lines between the page's two comments.</summary>
+    public static void ReplaceComparison(IReadOnlyList<string> lines)
     {
-        foreach (var line in lines)
-            Console.WriteLine(line);
         var page = File.ReadAllLines(PagePath);
-        var first = Array.IndexOf(page, $"<!-- {section} -->");
-        var last = Array.IndexOf(page, $"<!-- end of {section} -->");
+        var first = Array.IndexOf(page, "<!-- comparison -->");
+        var last = Array.IndexOf(page, "<!-- end of comparison -->");
         if (first < 0 || last < first)
-            throw new InvalidOperationException($"{PagePath} has no section {section}.");
+            throw new InvalidOperationException($"{PagePath} has no section for the comparison.");
         File.WriteAllLines(PagePath, [.. page[..(first + 1)], "", .. lines, "", .. page[last..]]);
     }
 }

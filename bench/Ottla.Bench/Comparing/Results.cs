@@ -45,12 +45,12 @@ internal sealed class Results
 
     public IEnumerable<string> Table() =>
         [
-            "| Measurement | Kafka | Ottla | Ratio |",
-            "|---|---|---|---|",
+            "| Measurement | Kafka | Ottla | Ratio | Range |",
+            "|---|---|---|---|---|",
             .. from row in Rows
             let kafka = Of(row, Broker.Kafka)
             let ottla = Of(row, Broker.Ottla)
-            select $"| {row.Name} ({row.Unit}) | {Format(kafka)} | {Format(ottla)} | {ottla / kafka:F2} |",
+            select $"| {row.Name} ({row.Unit}) | {Format(kafka)} | {Format(ottla)} | {ottla / kafka:F2} | {Range(row)} |",
         ];
 
     public IEnumerable<string> Chart()
@@ -61,7 +61,7 @@ internal sealed class Results
         [
             $"""<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 780 {height}" font-family="sans-serif" font-size="14" fill="#222">""",
             """<rect width="100%" height="100%" rx="8" fill="#fff"/>""",
-            """<text x="16" y="26" font-weight="bold">Kafka and Ottla on one machine, with librdkafka. Shorter is better.</text>""",
+            """<text x="16" y="26" font-weight="bold">Default configs, so only Ottla waits for the disk. The client is librdkafka. Shorter is better.</text>""",
             .. rows.SelectMany((row, index) => Bars(row, (index + 1) * RowHeight)),
             "</svg>",
         ];
@@ -82,6 +82,17 @@ internal sealed class Results
         }
     }
 
-    private double Of(Measurement row, Broker broker) =>
-        Median(_values.Where(value => value.What == row && value.Broker == broker).Select(value => value.Value));
+    /// <summary>The lowest and the highest ratio of the two brokers within a round.</summary>
+    private string Range(Measurement row)
+    {
+        var ratios = ValuesOf(row, Broker.Ottla)
+            .Zip(ValuesOf(row, Broker.Kafka), (ottla, kafka) => ottla / kafka)
+            .ToList();
+        return $"{ratios.Min():F2} to {ratios.Max():F2}";
+    }
+
+    private double Of(Measurement row, Broker broker) => Median(ValuesOf(row, broker));
+
+    private IEnumerable<double> ValuesOf(Measurement row, Broker broker) =>
+        _values.Where(value => value.What == row && value.Broker == broker).Select(value => value.Value);
 }

@@ -28,7 +28,7 @@ internal sealed class Round(Broker broker, string ottla, Results results)
         await OnThreeNodes();
     }
 
-    private static ProducerConfig SmallBatches() => new() { BatchSize = 16 << 10, Acks = Acks.Leader };
+    private static ProducerConfig SmallBatches() => new() { BatchSize = 16 << 10 };
 
     private static async Task<Cost> ProduceGib(
         MeasuredCluster cluster,
@@ -75,17 +75,14 @@ internal sealed class Round(Broker broker, string ottla, Results results)
             Add("Produce 1 MiB batches, recycled memory", await ProduceGib(node, load, new(), memory));
         if (broker == Broker.Kafka)
             Add(_withEviction, large.BrokerCpu);
-        Add(
-            new("Produce 16 KiB batches: broker CPU", "s/GiB"),
-            (await ProduceGib(node, load, SmallBatches())).BrokerCpu
-        );
+        Add("Produce 16 KiB batches", await ProduceGib(node, load, SmallBatches()));
         var zstd = new ProducerConfig
         {
             CompressionType = CompressionType.Zstd,
             CompressionLevel = 1,
             EnableIdempotence = true,
         };
-        Add(new("Produce with zstd: broker CPU", "s/GiB"), (await ProduceGib(node, load, zstd)).BrokerCpu);
+        Add("Produce with zstd", await ProduceGib(node, load, zstd));
 
         // The kernel may have reclaimed these records since the warm-up. Both brokers must find them in the page cache.
         load.Consume(warm, RecordsPerGib);
