@@ -8,6 +8,7 @@ namespace Ottla.TestSupport;
 /// </summary>
 /// <remarks>
 /// OTTLA_FUZZ_SECONDS starts a search instead: the seeds are new, and each fuzz target runs for that long.
+/// OTTLA_SEED repeats a seed that a search has found.
 /// </remarks>
 internal static class Seeds
 {
@@ -15,7 +16,7 @@ internal static class Seeds
         double.Parse(Environment.GetEnvironmentVariable("OTTLA_FUZZ_SECONDS") ?? "0", CultureInfo.InvariantCulture)
     );
 
-    public static readonly int First = SearchTime > TimeSpan.Zero ? Random.Shared.Next() : 1;
+    public static readonly int First = ChooseFirst();
 
     /// <summary>Checks a property on generated inputs. A failure shows the smallest input and the seed.</summary>
     public static void CheckSeeded(this Property property, int inputs = 100, int sizeMax = 100) =>
@@ -27,4 +28,11 @@ internal static class Seeds
                 .WithReplay(new Replay(new Rnd((ulong)First), null)),
             property
         );
+
+    private static int ChooseFirst()
+    {
+        if (Environment.GetEnvironmentVariable("OTTLA_SEED") is { } seed)
+            return int.Parse(seed, CultureInfo.InvariantCulture);
+        return SearchTime > TimeSpan.Zero ? Random.Shared.Next() : 1;
+    }
 }
