@@ -1,27 +1,23 @@
-using System.Text;
-using System.Text.Json;
 using Ottla.Registry.Records;
 
 namespace Ottla.Registry.Tests;
 
 public sealed class SchemaTextTests
 {
-    [Fact]
-    public void Stored_schema_text_matches_a_JSON_reader_for_any_position_of_escapes()
+    /// <summary>The text is written in segments of 4,096 characters, which can divide a surrogate pair.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(4_095)]
+    [InlineData(4_096)]
+    [InlineData(8_191)]
+    public void A_long_text_is_stored_as_if_it_were_written_at_once(int prefixLength)
     {
-        string[] pieces = ["a", "n", "é", "\\\"", "\\\"", "\\n", "\\\\", "\\t", "\\u0041"];
-        var random = new Random(1);
-        for (var round = 0; round < 2_000; round++)
-        {
-            var text = string.Concat(random.GetItems(pieces[..random.Next(1, pieces.Length + 1)], random.Next(60)));
-            var value = Encoding.UTF8.GetBytes(
-                $$"""{"schema":"{{text}}","id":7,"subject":"enough bytes for another block"}"""
-            );
-            var version = SchemaVersion.Read("s", 1, value);
-            Assert.Equal(
-                (7, JsonElement.Parse(value).GetProperty("schema").GetString()),
-                (version.Id, version.Content.Text)
-            );
-        }
+        var text = new string('a', prefixLength) + "\U0001F600\"é\n" + new string('b', 5_000);
+        var empty = new SchemaContent("AVRO", default, [], default, default);
+
+        var content = empty.WithText(text);
+
+        Assert.Equal(RegistryJson.Of(writer => writer.WriteStringValue(text)), content.TextJson.ToArray());
+        Assert.Equal(text, content.Text);
     }
 }

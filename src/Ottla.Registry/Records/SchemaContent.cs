@@ -31,7 +31,7 @@ internal sealed record SchemaContent(
     public SchemaContent WithText(string text) =>
         this with
         {
-            TextJson = RegistryJson.Of(writer => writer.WriteStringValue(text)),
+            TextJson = RegistryJson.Of(writer => WriteInSegments(writer, text)),
         };
 
     /// <summary>
@@ -117,5 +117,16 @@ internal sealed record SchemaContent(
         byte[] bytes = [.. Encoding.UTF8.GetBytes(reference.Name + reference.Subject), 0, 0, 0, 0];
         BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(^sizeof(int)), reference.Version);
         return bytes;
+    }
+
+    /// <summary>
+    /// To escape a text, the writer rents twelve bytes for each character, and the pool keeps that for each thread.
+    /// </summary>
+    private static void WriteInSegments(Utf8JsonWriter writer, ReadOnlySpan<char> text)
+    {
+        const int SegmentChars = 4 << 10;
+        for (; text.Length > SegmentChars; text = text[SegmentChars..])
+            writer.WriteStringValueSegment(text[..SegmentChars], isFinalSegment: false);
+        writer.WriteStringValueSegment(text, isFinalSegment: true);
     }
 }
