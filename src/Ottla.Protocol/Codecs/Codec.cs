@@ -11,6 +11,9 @@ public static class Codec
     /// <summary>Returns the codec, or null for <see cref="CompressionType.None"/> and unknown types.</summary>
     public static ICodec? For(CompressionType type) => (int)type < s_byType.Length ? s_byType[(int)type] : null;
 
+    /// <summary>Called on any thread after zlib has freed its state, which can fragment the native heap.</summary>
+    public static Action? OnGzipStateFreed { get; set; }
+
     /// <summary>
     /// Kafka's default for `compression.gzip.level`, `compression.lz4.level` or `compression.zstd.level`.
     /// </summary>

@@ -37,8 +37,8 @@ internal sealed class Gzip : ICodec
             return CodecOutcome.Done;
         }
 
-        using var gzip = OpenCompressionStream(target, level);
-        gzip.Write(source);
+        using var compressor = new GzipCompressor(target, level);
+        compressor.Write(source);
         return CodecOutcome.Done;
     }
 
@@ -48,6 +48,12 @@ internal sealed class Gzip : ICodec
     {
         var options = new ZLibCompressionOptions { CompressionLevel = level < 0 ? 6 : Math.Clamp(level, 1, 9) };
         return new GZipStream(new BufferWriterStream(target), options);
+    }
+
+    private static void Free(GZipStream? gzip)
+    {
+        gzip?.Dispose();
+        Codec.OnGzipStateFreed?.Invoke();
     }
 
     public long DecompressedBytesMax(ReadOnlySpan<byte> source) => long.MaxValue;
@@ -102,7 +108,7 @@ internal sealed class Gzip : ICodec
             }
         }
 
-        public override void Dispose() => _gzip?.Dispose();
+        public override void Dispose() => Free(_gzip);
 
         /// <summary>
         /// Whether the input has the trailer that ends a gzip member. Its last four bytes are the member's uncompressed
@@ -146,7 +152,7 @@ internal sealed class Gzip : ICodec
                 target.Write(EmptyMember);
         }
 
-        public override void Dispose() => _gzip.Dispose();
+        public override void Dispose() => Free(_gzip);
     }
 
     /// <summary>Adapts a buffer writer to the output stream that GZipStream needs.</summary>

@@ -13,6 +13,7 @@ using Ottla.NodeHttp;
 using Ottla.NodeStartup;
 using Ottla.Otlp;
 using Ottla.PeriodicChecks;
+using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Files;
 using Ottla.Runtime.Loops;
 using Ottla.Runtime.Platform;
@@ -102,6 +103,7 @@ internal static class Start
         PoolScheduler.AllowBlocking();
         ThreadLimit.ApplyToProcess();
         NativeHeap.LimitFreeMemory();
+        LargeArrays.OwnHeapBytesMax = ProcessMemory.HeapBytesMax;
         var slowLookups = new SlowLookupLog(logs.CreateLogger(nameof(Start)));
         using var transport = new OsTransport { OnSlowLookup = slowLookups.Report };
         var variables = Variables.OfProcess();
