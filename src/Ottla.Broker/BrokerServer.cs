@@ -275,16 +275,14 @@ public sealed partial class BrokerServer : IAsyncDisposable
     {
         var isLimitedByHeap =
             limits.FrameBytesMax < settings.Network.RequestMaxBytes
-            || host.Memory.CleanerKeyBytes < settings.Log.CleanerDedupeBufferBytes
-            || host.Memory.CleanerThreads < settings.Log.CleanerThreads;
+            || host.Memory.CleanerKeyBytes < settings.Log.CleanerDedupeBufferBytes;
         if (isLimitedByHeap)
         {
             LogSmallHeap(
                 log,
                 host.Memory.HeapBytes >> 20,
                 limits.FrameBytesMax,
-                Math.Min(host.Memory.CleanerKeyBytes, settings.Log.CleanerDedupeBufferBytes),
-                Math.Min(host.Memory.CleanerThreads, settings.Log.CleanerThreads)
+                Math.Min(host.Memory.CleanerKeyBytes, settings.Log.CleanerDedupeBufferBytes)
             );
         }
     }
@@ -612,14 +610,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
     [LoggerMessage(
         EventId = 1003,
         Level = LogLevel.Information,
-        Message = "The heap is limited to {HeapMiB} MiB, so socket.request.max.bytes is {RequestBytes}, "
-            + "log.cleaner.dedupe.buffer.size is {CleanerBytes} and log.cleaner.threads is {CleanerThreads}"
+        Message = "The heap is limited to {HeapMiB} MiB, so socket.request.max.bytes is {RequestBytes} and log.cleaner.dedupe.buffer.size is {CleanerBytes}"
     )]
-    private static partial void LogSmallHeap(
-        ILogger logger,
-        long heapMiB,
-        int requestBytes,
-        long cleanerBytes,
-        int cleanerThreads
-    );
+    private static partial void LogSmallHeap(ILogger logger, long heapMiB, int requestBytes, long cleanerBytes);
 }

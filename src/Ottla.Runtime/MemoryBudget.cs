@@ -86,7 +86,7 @@ public readonly record struct MemoryBudget(long HeapBytes)
     /// <summary>The large responses that wait for their clients to read them.</summary>
     public long UnreadResponseBytes => HeapBytes / 4;
 
-    /// <summary>The responses that describe many configs, while they are being built.</summary>
+    /// <summary>The responses with many configs, and those with remote records, while they are being built.</summary>
     public long BuiltResponseBytes => HeapBytes / 16;
 
     /// <summary>The consumers' fetches of many partitions that wait for records.</summary>

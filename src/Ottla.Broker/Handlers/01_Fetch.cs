@@ -12,7 +12,6 @@ using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 using Ottla.Runtime.Awaiting;
-using Ottla.Runtime.Capacity;
 using Ottla.Runtime.Files;
 using Ottla.Security.Authorization;
 
@@ -111,8 +110,7 @@ internal sealed class Fetch(
         var waitMs = Math.Max(request.MaxWaitMs, reader.RemoteWaitMs);
         if (!reader.IsReadyToRespond && waitMs > 0 && reader.HasPartitionsToWaitFor)
         {
-            ByteSemaphore.Lease? memory = null;
-            if (source.IsFollower || Waiting.TryAdmit(plan.Entries.Count, out memory))
+            if (Waiting.TryAdmit(plan.Entries.Count, context) is { } memory)
                 return WaitAndRespond(plan, reader, waitMs, memory, context);
             context.Throttle(kind: null, Math.Min(waitMs, WaitingFetches.PauseMsMax));
         }
@@ -160,7 +158,7 @@ internal sealed class Fetch(
         FetchPlan plan,
         FetchReader reader,
         int waitMs,
-        ByteSemaphore.Lease? memory,
+        WaitingFetches.Admission memory,
         RequestContext context
     )
     {
@@ -204,7 +202,7 @@ internal sealed class Fetch(
         }
         finally
         {
-            memory?.Release();
+            memory.Release();
             leaderDelay?.Dispose();
             plan.Watch.EndWait(waiter);
             plan.StopWatchingIfSessionless();

@@ -72,7 +72,14 @@ internal sealed class Connection
             ServesNode = () => ServesOnlyNodes || context.IsInterBroker,
         };
         _responses = new ResponseSender(buffer, stream, CloseIfStoppingAndIdle);
-        _dispatcher = new RequestDispatcher(endpoints, context, _responses, time, log);
+        _dispatcher = new RequestDispatcher(
+            endpoints,
+            context,
+            _responses,
+            limits.Memory.RemoteRecordCopies,
+            time,
+            log
+        );
         context.MayPipeline = stream is not IUnpipelinedStream;
     }
 

@@ -24,6 +24,7 @@ internal sealed partial class RequestDispatcher(
     Endpoints endpoints,
     RequestContext context,
     ResponseSender responses,
+    RemoteRecordCopies remoteCopies,
     TimeProvider time,
     ILogger log
 )
@@ -120,7 +121,9 @@ internal sealed partial class RequestDispatcher(
             await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        if (result.Response is not null)
+        if (RemoteRecordCopies.BytesOf(result.Response) is > 0 and var copiedBytes)
+            await SendRemoteRecords(endpoint, result.Response!, copiedBytes).ConfigureAwait(false);
+        else if (result.Response is not null)
             Encode(endpoint, result.Response);
         context.Timer?.End(context.ApiVersion, context.FrameBytes, context.ThrottleMs);
 
@@ -215,6 +218,22 @@ internal sealed partial class RequestDispatcher(
         context.Throttle(QuotaKind.Mutations, throttled.ThrottleTimeMs);
         if (context.ThrottleMs > 0)
             throttled.ThrottleTimeMs = context.ThrottleMs;
+    }
+
+    private async ValueTask SendRemoteRecords(Endpoint endpoint, IMessage response, long copiedBytes)
+    {
+        using var loan = await remoteCopies.Borrow(copiedBytes).ConfigureAwait(false);
+        var turn = await remoteCopies.TakeTurn(copiedBytes).ConfigureAwait(false);
+        try
+        {
+            Encode(endpoint, response);
+        }
+        finally
+        {
+            turn.Release();
+        }
+
+        await responses.Flush().ConfigureAwait(false);
     }
 
     private void Encode(Endpoint endpoint, IMessage response)

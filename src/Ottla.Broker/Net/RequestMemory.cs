@@ -37,6 +37,7 @@ internal sealed class RequestMemory : IDisposable
         CopiedRecords = ledger.CreateShare(ledger.Budget.AllCopiedRecordBytes);
         TlsBuffers = ledger.CreateShare(ledger.Budget.TlsBufferBytes);
         UnreadResponses = new UnreadResponses(ledger, time, log);
+        RemoteRecordCopies = new RemoteRecordCopies(ledger, time);
     }
 
     public MemoryLedger Ledger { get; }
@@ -48,6 +49,8 @@ internal sealed class RequestMemory : IDisposable
     public ByteSemaphore TlsBuffers { get; }
 
     public UnreadResponses UnreadResponses { get; }
+
+    public RemoteRecordCopies RemoteRecordCopies { get; }
 
     /// <summary>The limit on the total bytes of large requests.</summary>
     public long BytesMax { get; }

@@ -30,7 +30,7 @@ public static class MemoryUses
             MemoryUse.MirroredBatches => "large mirrored batches",
             MemoryUse.DeadLetters => "batches from which dead letters are made",
             MemoryUse.WaitingFetches => "fetches that wait for records",
-            MemoryUse.BuiltResponses => "large descriptions of configs",
+            MemoryUse.BuiltResponses => "large responses with configs or remote records",
             _ => "other buffers",
         };
 }

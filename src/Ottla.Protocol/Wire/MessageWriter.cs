@@ -438,7 +438,10 @@ public sealed class MessageWriter : IDisposable
         var needed = (long)_length + count;
         if (needed > Array.MaxLength)
             throw new InvalidOperationException("A message can't be longer than 2 GiB.");
-        var newCapacity = (int)Math.Min(Array.MaxLength, Math.Max(needed, 2L * _buffer.Length));
+
+        // Without room for the fields that follow a large batch, those would double its buffer.
+        var followingBytes = needed > PooledBytesMax ? needed / 64 : 0;
+        var newCapacity = (int)Math.Min(Array.MaxLength, Math.Max(needed + followingBytes, 2L * _buffer.Length));
         var larger =
             newCapacity <= PooledBytesMax
                 ? ArrayPool<byte>.Shared.Rent(newCapacity)

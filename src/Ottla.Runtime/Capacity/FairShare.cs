@@ -17,6 +17,9 @@ public sealed class FairShare<THolder>(long limit)
     private readonly Dictionary<THolder, long> _held = [];
     private long _used;
 
+    /// <summary>What all holders have taken. It takes no lock.</summary>
+    public long Used => Volatile.Read(ref _used);
+
     /// <summary>Returns a lease, or null if the holder has reached its share.</summary>
     /// <param name="holder">Null if users cannot be told apart. Then only the limit applies.</param>
     /// <param name="amount">In the unit of the limit.</param>

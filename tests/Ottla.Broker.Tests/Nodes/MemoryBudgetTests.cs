@@ -49,10 +49,11 @@ public sealed class MemoryBudgetTests
     [Fact]
     public async Task A_fetch_without_memory_for_its_wait_gets_a_complete_response_at_once_and_is_throttled()
     {
-        const int Partitions = 200;
+        const int Partitions = 100;
         await using var node = await TestNode.Start(new MemoryBudget(HeapBytes: 1 << 20));
         using var first = await node.Connect();
         using var second = await node.Connect();
+        using var third = await node.Connect();
         using var producer = await node.Connect();
         var topic = await producer.CreateTopic("wide");
         var fetch = TopicClient.FetchOf(topic, offset: 0, waitMs: 600_000);
@@ -60,7 +61,8 @@ public sealed class MemoryBudgetTests
             fetch.Topics[0].Partitions.Add(new() { Partition = partition });
 
         var waiting = await first.SendAndWaitUntilPending(ApiKey.Fetch, fetch, 13);
-        var refused = await second.Call<FetchResponse>(fetch, 13);
+        await second.SendAndWaitUntilPending(ApiKey.Fetch, fetch, 13);
+        var refused = await third.Call<FetchResponse>(fetch, 13);
 
         Assert.Equal((500, Partitions), (refused.ThrottleTimeMs, refused.Responses[0].Partitions.Count));
         await producer.Produce(topic, Batch.Of("awaited"));
@@ -70,6 +72,20 @@ public sealed class MemoryBudgetTests
         // The first fetch has returned its memory.
         (fetch.Topics[0].Partitions[0].FetchOffset, fetch.MaxWaitMs) = (1, 10);
         Assert.Equal(0, (await first.Call<FetchResponse>(fetch, 13)).ThrottleTimeMs);
+    }
+
+    [Fact]
+    public async Task Cleaner_threads_that_do_not_fit_are_logged_when_they_are_set_at_run_time()
+    {
+        await using var node = await TestNode.Start(new MemoryBudget(HeapBytes: 256 << 20));
+        using var client = await node.Connect();
+        Assert.DoesNotContain("log.cleaner.threads is", node.Logged());
+
+        await client.SetConfig(type: 4, resource: "", "log.cleaner.threads", "2");
+
+        await TestWait.Until(() =>
+            node.Logged().Contains("log.cleaner.threads is 2, but the heap has room for only 1")
+        );
     }
 
     [Fact]

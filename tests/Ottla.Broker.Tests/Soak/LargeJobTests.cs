@@ -1,3 +1,6 @@
+using System.Net;
+using System.Text;
+using System.Text.Json;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
@@ -111,6 +114,59 @@ public sealed class LargeJobTests : IAsyncDisposable
         var responses = await AtOnce<DescribeConfigsResponse>(clients: 40, describe, version: 3);
 
         Assert.All(responses, response => Assert.Equal(Topics, response.Results.Count));
+        AssertHeapNeverFilled();
+    }
+
+    [Fact]
+    public async Task Many_clients_register_the_largest_schemas()
+    {
+        var address = $"127.0.0.1:{ReservedPort.Next()}";
+        using var client = await Start(("ottla.registry.listener", address));
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        http.BaseAddress = new($"http://{address}");
+        await TestWait.Until(() => http.GetAsync("/subjects"), response => response.IsSuccessStatusCode);
+        var schema = $$"""{"type":"record","name":"a","doc":"{{new string('x', 1_900_000)}}","fields":[]}""";
+        var body = JsonSerializer.Serialize(new Dictionary<string, string> { ["schema"] = schema });
+
+        var statuses = await Task.WhenAll(Enumerable.Range(0, 40).Select(Register));
+
+        // The limit on schemas refuses all but the first few.
+        Assert.Equal([HttpStatusCode.OK, HttpStatusCode.UnprocessableContent], statuses.Distinct().Order());
+        AssertHeapNeverFilled();
+
+        async Task<HttpStatusCode> Register(int number)
+        {
+            using var content = new StringContent(body, Encoding.UTF8, "application/json");
+            using var response = await http.PostAsync($"/subjects/s{number}/versions", content);
+            return response.StatusCode;
+        }
+    }
+
+    [Fact]
+    public async Task Many_consumers_read_large_batches_from_remote_storage()
+    {
+        const int Partitions = 4;
+        using var client = await Start(
+            ("remote.log.storage.system.enable", "true"),
+            ("rsm.config.storage.root", _folder),
+            ("remote.log.manager.task.interval.ms", "200"),
+            ("log.retention.check.interval.ms", "200"),
+            ("log.initial.task.delay.ms", "0"),
+            ("rlmm.config.remote.log.metadata.topic.replication.factor", "1")
+        );
+        (string, string)[] configs = [("remote.storage.enable", "true"), ("local.retention.ms", "500")];
+        await Fill(client, "archive", Partitions, Batch.OfBytes(LargeRecordBytes), configs);
+        for (var partition = 0; partition < Partitions; partition++)
+            await WaitForOutput("get-offsets --topic archive --time earliest-local", $"archive:{partition}:1");
+
+        var command =
+            $"console-consumer --topic archive --from-beginning --max-messages {Partitions} "
+            + "--formatter-property print.value=false";
+        var outputs = await Task.WhenAll(
+            Enumerable.Range(0, 4).Select(group => RunTool($"{command} --group g{group}"))
+        );
+
+        Assert.All(outputs, output => Assert.Contains($"Processed a total of {Partitions} messages", output));
         AssertHeapNeverFilled();
     }
 

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Microsoft.Extensions.Logging;
 using Ottla.Broker.Configs;
 using Ottla.Broker.Handlers;
 using Ottla.Broker.Metrics.Exposition;
@@ -7,6 +8,7 @@ using Ottla.Broker.Net;
 using Ottla.Broker.Repairing;
 using Ottla.Broker.Storage;
 using Ottla.Configuration.Settings;
+using Ottla.Log.Compaction;
 using Ottla.Log.Directories;
 using Ottla.Metadata.Image;
 using Ottla.Network.Connections;
@@ -21,7 +23,7 @@ namespace Ottla.Broker.Wiring.Features;
     "CA1001",
     Justification = "What it owns is disposed by the shutdown steps of BrokerFeature."
 )]
-internal sealed class StorageFeature : BrokerFeature
+internal sealed partial class StorageFeature : BrokerFeature
 {
     /// <summary>After this timeout, the assignments are sent again together with newer ones.</summary>
     private const int AssignTimeoutMs = 10_000;
@@ -30,6 +32,7 @@ internal sealed class StorageFeature : BrokerFeature
     private readonly CleanerWorkerPool? _cleaners;
     private readonly CordonApplier _cordons;
     private volatile MetadataImage _image = MetadataImage.Empty;
+    private int _configuredCleanerThreads;
 
     public StorageFeature(NodeParts node)
     {
@@ -57,7 +60,7 @@ internal sealed class StorageFeature : BrokerFeature
         );
         if (!settings.Log.CleanerEnable)
             return;
-        Logs.Cleaner.Options = DynamicSettings.GetCleanerOptions(settings, host.Memory);
+        Logs.Cleaner.Options = GetCleanerOptions(settings);
         _cleaners = new CleanerWorkerPool(Logs, host.Time, host.Fault, host.Loops);
     }
 
@@ -89,7 +92,7 @@ internal sealed class StorageFeature : BrokerFeature
     public override void SettingsChanged(BrokerSettings settings, MetadataImage image)
     {
         Logs.MoveBytesPerSecondMax = settings.Replication.AlterLogDirsMaxBytesPerSecond;
-        _cleaners?.Apply(DynamicSettings.GetCleanerOptions(settings, _node.Host.Memory));
+        _cleaners?.Apply(GetCleanerOptions(settings));
         _cordons.Apply(settings.Log.CordonedLogDirs, image);
     }
 
@@ -166,4 +169,22 @@ internal sealed class StorageFeature : BrokerFeature
             .ConfigureAwait(false);
         return reply.Response?.ErrorCode ?? reply.Error;
     }
+
+    /// <summary>Logs once for each value of `log.cleaner.threads` that the heap lowers.</summary>
+    private CleanerOptions GetCleanerOptions(BrokerSettings settings)
+    {
+        var options = DynamicSettings.GetCleanerOptions(settings, _node.Host.Memory);
+        var configured = settings.Log.CleanerThreads;
+        if (configured != _configuredCleanerThreads && options.Threads < configured)
+            LogFewerCleanerThreads(_node.Logger(nameof(CleanerWorkerPool)), configured, options.Threads);
+        _configuredCleanerThreads = configured;
+        return options;
+    }
+
+    [LoggerMessage(
+        EventId = 1007,
+        Level = LogLevel.Warning,
+        Message = "log.cleaner.threads is {Configured}, but the heap has room for only {Used}. Each needs 256 MiB of heap"
+    )]
+    private static partial void LogFewerCleanerThreads(ILogger logger, int configured, int used);
 }
