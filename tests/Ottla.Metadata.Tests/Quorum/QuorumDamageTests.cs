@@ -27,7 +27,8 @@ public sealed class QuorumDamageTests
     [InlineData("missing")]
     public async Task A_voter_without_its_snapshot_elects_no_empty_node_and_fetches_it_again(string fault)
     {
-        var disks = await DisksOfStoppedQuorum();
+        // If its snapshots lag behind, a voter still has its whole log, and may lead with that.
+        var disks = await TestWait.Until(() => DisksOfStoppedQuorum(), found => !HasFirstSegment(found[0]));
         var snapshot = disks[0].Paths(".checkpoint").Single();
         if (fault == "changed")
             disks[0].FlipBit(snapshot, 300);
@@ -67,6 +68,23 @@ public sealed class QuorumDamageTests
 
         static (ErrorCode, bool) Outcome(QuorumResponse response) =>
             (response.Error, ((QuorumResponse.Voted)response).IsGranted);
+    }
+
+    [Fact]
+    public async Task A_voter_with_a_damaged_snapshot_and_its_whole_log_leads_with_all_metadata()
+    {
+        var limits = _oneSnapshot with { SegmentBytes = 1 << 20 };
+        var disk = (await DisksOfStoppedQuorum(limits))[0];
+        Assert.True(HasFirstSegment(disk));
+        foreach (var snapshot in disk.Paths(".checkpoint"))
+            disk.FlipBit(snapshot, 300);
+
+        var node = new QuorumTestNode(1, disk);
+        node.Open(VotersOf([node]), limits: limits);
+
+        Assert.Equal(QuorumRole.Leader, (await node.Service.Position()).Role);
+        await node.Until(one => one.Image.Topics.Count == Topics);
+        await node.Stop();
     }
 
     [Theory]
@@ -187,6 +205,9 @@ public sealed class QuorumDamageTests
         for (var i = 0; i < Topics; i++)
             await leader.Create($"t{i}");
     }
+
+    private static bool HasFirstSegment(Disk disk) =>
+        disk.Paths(".log").Any(path => Path.GetFileName(path) == "00000000000000000000.log");
 
     private static async Task<List<Disk>> DisksOfStoppedQuorum(MetadataLogLimits? limits = null)
     {
