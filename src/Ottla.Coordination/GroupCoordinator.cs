@@ -4,7 +4,6 @@ using Ottla.Coordination.Groups;
 using Ottla.Coordination.Offsets;
 using Ottla.Coordination.Shards;
 using Ottla.Protocol.Primitives;
-using Ottla.Runtime;
 using Ottla.Runtime.Loops;
 
 namespace Ottla.Coordination;
@@ -25,12 +24,12 @@ namespace Ottla.Coordination;
 /// COORDINATOR_LOAD_IN_PROGRESS while that partition is loading.
 /// </para>
 /// <para>
-/// The requests are in the other files of this class, such as Members, Offsets and Administration. The broker's request
-/// handlers are responsible for authorization and quotas.
+/// Properties such as <see cref="Offsets"/> take the requests. They have no state of their own, so it does no harm if
+/// two threads create one at once. The broker's request handlers are responsible for authorization and quotas.
 /// </para>
 /// </remarks>
 /// <param name="fault">Ends the process after an unexpected exception on a shard's loop.</param>
-public sealed partial class GroupCoordinator(
+public sealed class GroupCoordinator(
     GroupSettings settings,
     ICoordinatorLog log,
     ITopicCatalog topics,
@@ -41,14 +40,14 @@ public sealed partial class GroupCoordinator(
     ILoopScheduler loops
 )
 {
-    public const string OffsetsTopic = "__consumer_offsets";
+    public const string OffsetsTopic = GroupShards.Topic;
 
     /// <summary>Far longer than a failover of a coordinator takes.</summary>
     private const long GrowthMemoryMs = 60 * 60_000;
 
     private const int RecentGrowthsMax = 1_000;
 
-    private readonly SharedTable<int, ShardHost<GroupShard>> _shards = [];
+    private readonly GroupShards _shards = new(settings, topics);
     private readonly StepFaultLogger _faultLogger = new(OffsetsTopic, time, logger);
     private readonly ShardOptions _options = new(
         OffsetsTopic,
@@ -77,7 +76,21 @@ public sealed partial class GroupCoordinator(
     /// instance that was stored first.
     /// </summary>
     public ShareOffsets ShareOffsets =>
-        field ?? Interlocked.CompareExchange(ref field, new ShareOffsets(this, fault), null) ?? field;
+        field ?? Interlocked.CompareExchange(ref field, new ShareOffsets(_shards, fault), null) ?? field;
+
+    public ClassicGroupRequests Classic => field ??= new(_shards, settings);
+
+    public ConsumerGroupRequests Consumer => field ??= new(_shards, settings, time);
+
+    public ShareGroupRequests Share => field ??= new(_shards);
+
+    public StreamsGroupRequests Streams => field ??= new(_shards);
+
+    public OffsetRequests Offsets => field ??= new(_shards, settings, log, topics, time, CatchUpWithController);
+
+    public TransactionalOffsetRequests Transactions => field ??= new(_shards);
+
+    public GroupAdminRequests Admin => field ??= new(_shards, ShareOffsets);
 
     /// <summary>The node's memory limits for groups, members and offsets.</summary>
     public required StateLimits StateLimits { get; init; }
@@ -86,10 +99,7 @@ public sealed partial class GroupCoordinator(
     public required Func<Task<bool>> CatchUpWithController { get; init; }
 
     /// <summary>The partitions that this node leads but cannot load.</summary>
-    public IEnumerable<LoadFailure> LoadFailures => Shards.Select(host => host.LoadFailure).OfType<LoadFailure>();
-
-    /// <summary>The shards in partition order, which keeps simulations deterministic.</summary>
-    private IEnumerable<ShardHost<GroupShard>> Shards => _shards.OrderBy(static s => s.Key).Select(static s => s.Value);
+    public IEnumerable<LoadFailure> LoadFailures => _shards.All.Select(host => host.LoadFailure).OfType<LoadFailure>();
 
     /// <summary>
     /// Starts loading a partition that this node now leads. The task completes when its groups are served or the
@@ -99,7 +109,7 @@ public sealed partial class GroupCoordinator(
     {
         if (_isStopped)
             return Task.CompletedTask;
-        if (_shards.TryGetValue(partition, out var existing))
+        if (_shards.TryGet(partition, out var existing))
         {
             if (existing.Epoch >= epoch)
                 return Task.CompletedTask;
@@ -128,7 +138,7 @@ public sealed partial class GroupCoordinator(
             logger,
             _faultLogger
         );
-        _shards[partition] = host;
+        _shards.Set(partition, host);
         var loaded = host.Load();
 
         // The previous coordinator may have failed before it wrote these offsets. Groups that are newer need none.
@@ -147,7 +157,7 @@ public sealed partial class GroupCoordinator(
         foreach (var growth in growths)
             _recentGrowths.Enqueue(growth);
         ForgetOldGrowths();
-        foreach (var host in Shards)
+        foreach (var host in _shards.All)
             CommitNewPartitions(host, growths, static _ => long.MaxValue);
     }
 
@@ -188,7 +198,7 @@ public sealed partial class GroupCoordinator(
     public async Task Stop()
     {
         _isStopped = true;
-        await Task.WhenAll(Shards.Select(static host => host.Resign())).ConfigureAwait(false);
+        await Task.WhenAll(_shards.All.Select(static host => host.Resign())).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -196,7 +206,7 @@ public sealed partial class GroupCoordinator(
     /// </summary>
     public void OnTopicsDeleted(IReadOnlyDictionary<string, Uuid> deleted)
     {
-        foreach (var host in Shards)
+        foreach (var host in _shards.All)
         {
             // A shard's keys are its group IDs.
             host.ForEachKey(
@@ -209,60 +219,38 @@ public sealed partial class GroupCoordinator(
         }
     }
 
-    /// <summary>The partition count of `__consumer_offsets`, or 0 if the topic does not exist yet.</summary>
-    public int PartitionCount => topics.TryGet(OffsetsTopic, out var topic) ? topic.Partitions : 0;
+    /// <inheritdoc cref="GroupShards.PartitionCount"/>
+    public int PartitionCount => _shards.PartitionCount;
 
-    /// <summary>Partition of `__consumer_offsets` to which a group belongs.</summary>
-    public int PartitionOf(string groupId)
-    {
-        // Until the topic exists, use the partition count with which it will be created.
-        var partitions = topics.TryGet(OffsetsTopic, out var topic)
-            ? topic.Partitions
-            : settings.OffsetsTopicPartitions;
-        return ShardPartitioner.PartitionFor(groupId, partitions);
-    }
-
-    /// <summary>
-    /// Runs a request's logic (a step) on the shard of its group. The step adds the records to append and the response
-    /// to the Decision that it is given.
-    /// </summary>
-    /// <remarks>
-    /// If <paramref name="canRunInline"/> returns true, the step is short enough to run on the calling thread.
-    /// <paramref name="member"/> names the only member that the request concerns; null means the whole group.
-    /// </remarks>
-    internal Task<T> RunOnGroupShard<T>(
-        string groupId,
-        Caller caller,
-        Func<ErrorCode, T> errorResponse,
-        Action<GroupShard, Reply<T>, Decision> step,
-        Func<GroupShard, bool>? canRunInline = null,
-        string? member = null
-    )
-        where T : class =>
-        _shards.TryGetValue(PartitionOf(groupId), out var host)
-            ? host.Submit(new StepScope(groupId, member), caller, errorResponse, step, canRunInline)
-            : Task.FromResult(errorResponse(ErrorCode.NotCoordinator));
-
-    private async Task<IEnumerable<(int Partition, T Response)>> RunOnAllShards<T>(
-        Caller caller,
-        Func<GroupShard, Decision, T> step,
-        Func<ErrorCode, T> errorResponse
-    )
-        where T : class
-    {
-        var hosts = _shards.OrderBy(static entry => entry.Key).ToList();
-        var responses = hosts.Select(entry =>
-            entry.Value.Submit<T>(StepScope.All, caller, errorResponse, (shard, reply, decision) =>
-                decision.Respond(reply, step(shard, decision))
-            )
-        );
-        return hosts.Select(static entry => entry.Key).Zip(await Task.WhenAll(responses).ConfigureAwait(false));
-    }
+    /// <inheritdoc cref="GroupShards.PartitionOf"/>
+    public int PartitionOf(string groupId) => _shards.PartitionOf(groupId);
 
     /// <summary>Lets a function read each loaded shard on that shard's loop, one shard at a time.</summary>
     public async Task VisitShards(Action<GroupShard> read)
     {
-        foreach (var host in Shards)
+        foreach (var host in _shards.All)
             await host.InspectIfActive(read).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Returns the current metrics. It waits only for the shards' loops, never for a disk or another node.
+    /// </summary>
+    /// <param name="committedMax">The maximum number of committed offsets to return.</param>
+    public async Task<GroupCoordinatorMetrics> Metrics(int committedMax)
+    {
+        var collector = new GroupMetricsCollector(committedMax);
+        var partitions = 0;
+        var loading = 0;
+        // Visit the shards one at a time. In parallel they would copy all offsets at once, regardless of the limit.
+        foreach (var host in _shards.All)
+        {
+            var isLoaded = await host.InspectIfActive(collector.Add).ConfigureAwait(false);
+            if (isLoaded)
+                partitions++;
+            else
+                loading++;
+        }
+
+        return collector.ToMetrics(partitions, loading);
     }
 }

@@ -18,7 +18,7 @@ namespace Ottla.Coordination;
 /// <c>__consumer_offsets</c> partition. This class then sends the operations to the share coordinators, and has the
 /// shard record which of them succeeded.
 /// </remarks>
-public sealed class ShareOffsets(GroupCoordinator groupCoordinator, Action<Exception> fault)
+public sealed class ShareOffsets(GroupShards shards, Action<Exception> fault)
 {
     /// <summary>
     /// Serializes the changes to one group's share state, because each takes several steps on several nodes.
@@ -43,8 +43,8 @@ public sealed class ShareOffsets(GroupCoordinator groupCoordinator, Action<Excep
         Caller caller
     ) => _changeSequencer.Run(groupId, async () =>
         {
-            var work = await groupCoordinator
-                .RunOnGroupShard<ShareStateWork>(groupId, caller, ShareStateWork.Failed, (shard, reply, decision) =>
+            var work = await shards
+                .Run<ShareStateWork>(groupId, caller, ShareStateWork.Failed, (shard, reply, decision) =>
                     decision.Respond(reply, shard.SharePartitions.BeginAlter(groupId, offsets, decision))
                 )
                 .ConfigureAwait(false);
@@ -96,8 +96,8 @@ public sealed class ShareOffsets(GroupCoordinator groupCoordinator, Action<Excep
         Caller caller
     )
     {
-        var work = await groupCoordinator
-            .RunOnGroupShard<ShareStateWork>(groupId, caller, ShareStateWork.Failed, (shard, reply, decision) =>
+        var work = await shards
+            .Run<ShareStateWork>(groupId, caller, ShareStateWork.Failed, (shard, reply, decision) =>
                 decision.Respond(reply, shard.SharePartitions.BeginPendingWork(groupId, decision))
             )
             .ConfigureAwait(false);
@@ -145,7 +145,7 @@ public sealed class ShareOffsets(GroupCoordinator groupCoordinator, Action<Excep
         Func<GroupShard, Decision, (GroupError? Error, T Value)> step
     )
         where T : class =>
-        groupCoordinator.RunOnGroupShard<GroupResult<T>>(
+        shards.Run<GroupResult<T>>(
             groupId,
             caller,
             static error => new(GroupError.Of(error), null),

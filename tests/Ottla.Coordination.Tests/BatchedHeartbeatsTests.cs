@@ -89,7 +89,7 @@ public sealed class BatchedHeartbeatsTests
             _loops.RunAll();
             var responses = requests
                 .Select(request =>
-                    _coordinator.ConsumerHeartbeat(request, new Caller("app", "/10.0.0.1", 1, IsOneOfMany: true))
+                    _coordinator.Consumer.Heartbeat(request, new Caller("app", "/10.0.0.1", 1, IsOneOfMany: true))
                 )
                 .ToList();
             _loops.RunAll();

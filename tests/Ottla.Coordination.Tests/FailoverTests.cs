@@ -40,7 +40,7 @@ public sealed class FailoverTests : IAsyncDisposable
         await First.OnElected(0, new LeaderEpoch(1));
         Assert.Equal(ErrorCode.None, await Commit(First, "g", 5));
         Log.Elect(new LeaderEpoch(2));
-        var response = await First.FetchGroup(
+        var response = await First.Offsets.FetchGroup(
             new() { GroupId = "g", Topics = [new() { Name = "orders", PartitionIndexes = [0] }] },
             requireStable: true,
             V8
@@ -167,7 +167,7 @@ public sealed class FailoverTests : IAsyncDisposable
     {
         await First.OnElected(0, new LeaderEpoch(1));
         await _fixture.StableGroup(First, "g");
-        var waiting = First.Join(JoinOf("g"), V8 with { ApiVersion = 3 });
+        var waiting = First.Classic.Join(JoinOf("g"), V8 with { ApiVersion = 3 });
         await First.Metrics(0);
         Assert.False(waiting.IsCompleted);
         First.OnResigned(0);
@@ -179,9 +179,9 @@ public sealed class FailoverTests : IAsyncDisposable
     {
         await First.OnElected(0, new LeaderEpoch(1));
         await _fixture.StableGroup(First, "joining");
-        var join = First.Join(JoinOf("joining"), V8 with { ApiVersion = 3 });
+        var join = First.Classic.Join(JoinOf("joining"), V8 with { ApiVersion = 3 });
         var member = await JoinTwoAndGetFollower("syncing");
-        var sync = First.Sync(
+        var sync = First.Classic.Sync(
             new()
             {
                 GroupId = "syncing",
@@ -198,7 +198,7 @@ public sealed class FailoverTests : IAsyncDisposable
         Log.Gate = new TaskCompletionSource();
         var appending = Commit(First, "appending", 1);
         var queued = Commit(First, "appending", 2);
-        var list = First.ListGroups(new(), V8);
+        var list = First.Admin.ListGroups(new(), V8);
         await First.Stop();
         Assert.Equal(ErrorCode.NotCoordinator, (await join).ErrorCode);
         Assert.Equal(ErrorCode.NotCoordinator, (await sync).ErrorCode);
@@ -215,8 +215,8 @@ public sealed class FailoverTests : IAsyncDisposable
     private async Task<string> JoinTwoAndGetFollower(string group)
     {
         var (one, two) = (
-            First.Join(JoinOf(group), V8 with { ApiVersion = 3 }),
-            First.Join(JoinOf(group), V8 with { ApiVersion = 3 })
+            First.Classic.Join(JoinOf(group), V8 with { ApiVersion = 3 }),
+            First.Classic.Join(JoinOf(group), V8 with { ApiVersion = 3 })
         );
         await TestWait.Until(() =>
         {

@@ -62,7 +62,7 @@ public sealed class GroupCoordinatorTests : IAsyncDisposable
         };
 
     private async Task<ErrorCode> Commit(string group, int partition, long offset) =>
-        (await _coordinator.CommitOffsets(CommitOf(group, partition, offset), V8)).Topics[0].Partitions[0].ErrorCode;
+        (await _coordinator.Offsets.Commit(CommitOf(group, partition, offset), V8)).Topics[0].Partitions[0].ErrorCode;
 
     private static async Task<long> Committed(GroupCoordinator coordinator, string group, int partition)
     {
@@ -70,7 +70,7 @@ public sealed class GroupCoordinatorTests : IAsyncDisposable
         {
             Groups = [new() { GroupId = group, Topics = [new() { Name = "orders", PartitionIndexes = [partition] }] }],
         };
-        var response = (await coordinator.FetchOffsets(request, V8)).Groups[0];
+        var response = (await coordinator.Offsets.Fetch(request, V8)).Groups[0];
         return response.ErrorCode == ErrorCode.None
             ? response.Topics[0].Partitions[0].CommittedOffset
             : -(long)response.ErrorCode;
@@ -83,7 +83,7 @@ public sealed class GroupCoordinatorTests : IAsyncDisposable
         await former.OnElected(0, new LeaderEpoch(1));
         foreach (var i in Enumerable.Range(0, commits))
         {
-            var response = await former.CommitOffsets(CommitOf("old" + i, i, i), V8);
+            var response = await former.Offsets.Commit(CommitOf("old" + i, i, i), V8);
             Assert.Equal(ErrorCode.None, response.Topics[0].Partitions[0].ErrorCode);
         }
         await former.Stop();
@@ -96,10 +96,10 @@ public sealed class GroupCoordinatorTests : IAsyncDisposable
         var lingering = CreateCoordinator(lingerMs: 50, loops);
         lingering.OnElected(0, new LeaderEpoch(1));
         loops.RunAll();
-        var first = lingering.CommitOffsets(CommitOf("a", 0, 1), V8);
+        var first = lingering.Offsets.Commit(CommitOf("a", 0, 1), V8);
         loops.RunAll();
         _time.Advance(TimeSpan.FromMilliseconds(49));
-        var second = lingering.CommitOffsets(CommitOf("b", 0, 2), V8);
+        var second = lingering.Offsets.Commit(CommitOf("b", 0, 2), V8);
         loops.RunAll();
         Assert.Empty(_log.BatchSizes);
         _time.Advance(TimeSpan.FromMilliseconds(1));
@@ -149,8 +149,8 @@ public sealed class GroupCoordinatorTests : IAsyncDisposable
             if (read != 2)
                 return;
             commits.Add(Commit("g", 0, 1));
-            heartbeats.Add(_coordinator.Heartbeat(new() { GroupId = "g", MemberId = "m" }, V8));
-            lists.Add(_coordinator.ListGroups(new(), V8));
+            heartbeats.Add(_coordinator.Classic.Heartbeat(new() { GroupId = "g", MemberId = "m" }, V8));
+            lists.Add(_coordinator.Admin.ListGroups(new(), V8));
         };
         await _coordinator.OnElected(0, new LeaderEpoch(2));
         Assert.Equal(ErrorCode.CoordinatorLoadInProgress, await Assert.Single(commits));
@@ -194,7 +194,7 @@ public sealed class GroupCoordinatorTests : IAsyncDisposable
         var commit = Commit("g", 0, 7);
         var fetch = Committed(_coordinator, "g", 0);
         await TestWait.UntilEqual(1, () => _log.Count);
-        var listed = _coordinator.ListGroups(new(), V8);
+        var listed = _coordinator.Admin.ListGroups(new(), V8);
         Assert.False(commit.IsCompleted || fetch.IsCompleted);
         Assert.False(listed.IsCompleted);
         _log.Commit();
@@ -235,7 +235,7 @@ public sealed class GroupCoordinatorTests : IAsyncDisposable
             ProtocolType = "consumer",
             Protocols = [new() { Name = "range", Metadata = new byte[] { 0, 0, 0, 0, 0, 0 } }],
         };
-        var joining = _coordinator.Join(request, V8 with { ApiVersion = 3 });
+        var joining = _coordinator.Classic.Join(request, V8 with { ApiVersion = 3 });
         await TestWait.Until(() =>
         {
             _time.Advance(TimeSpan.Zero);
@@ -244,7 +244,7 @@ public sealed class GroupCoordinatorTests : IAsyncDisposable
         var joined = await joining;
         Assert.Equal((ErrorCode.None, 1), (joined.ErrorCode, joined.GenerationId));
         await TestWait.UntilEqual(1, () => _time.PendingTimers);
-        var sync = await _coordinator.Sync(
+        var sync = await _coordinator.Classic.Sync(
             new()
             {
                 GroupId = "g",
@@ -261,7 +261,7 @@ public sealed class GroupCoordinatorTests : IAsyncDisposable
             MemberId = joined.MemberId,
             GenerationId = 1,
         };
-        Assert.Equal(ErrorCode.UnknownMemberId, (await _coordinator.Heartbeat(heartbeat, V8)).ErrorCode);
+        Assert.Equal(ErrorCode.UnknownMemberId, (await _coordinator.Classic.Heartbeat(heartbeat, V8)).ErrorCode);
     }
 
     [Fact]
@@ -270,15 +270,21 @@ public sealed class GroupCoordinatorTests : IAsyncDisposable
         await _coordinator.OnElected(0, new LeaderEpoch(1));
         Assert.Equal(
             ErrorCode.InvalidGroupId,
-            (await _coordinator.Join(new() { GroupId = "", SessionTimeoutMs = 10_000 }, V8)).ErrorCode
+            (await _coordinator.Classic.Join(new() { GroupId = "", SessionTimeoutMs = 10_000 }, V8)).ErrorCode
         );
-        Assert.Equal(ErrorCode.InvalidGroupId, (await _coordinator.Sync(new() { GroupId = "" }, V8)).ErrorCode);
-        Assert.Equal(ErrorCode.InvalidGroupId, (await _coordinator.Heartbeat(new() { GroupId = "" }, V8)).ErrorCode);
-        Assert.Equal(ErrorCode.InvalidGroupId, (await _coordinator.Leave(new() { GroupId = "" }, V8)).ErrorCode);
+        Assert.Equal(ErrorCode.InvalidGroupId, (await _coordinator.Classic.Sync(new() { GroupId = "" }, V8)).ErrorCode);
+        Assert.Equal(
+            ErrorCode.InvalidGroupId,
+            (await _coordinator.Classic.Heartbeat(new() { GroupId = "" }, V8)).ErrorCode
+        );
+        Assert.Equal(
+            ErrorCode.InvalidGroupId,
+            (await _coordinator.Classic.Leave(new() { GroupId = "" }, V8)).ErrorCode
+        );
         foreach (var ms in new[] { 10, 100_000_000 })
             Assert.Equal(
                 ErrorCode.InvalidSessionTimeout,
-                (await _coordinator.Join(new() { GroupId = "g", SessionTimeoutMs = ms }, V8)).ErrorCode
+                (await _coordinator.Classic.Join(new() { GroupId = "g", SessionTimeoutMs = ms }, V8)).ErrorCode
             );
     }
 
@@ -289,7 +295,7 @@ public sealed class GroupCoordinatorTests : IAsyncDisposable
         Assert.Equal(
             "",
             (
-                await _coordinator.Join(
+                await _coordinator.Classic.Join(
                     new()
                     {
                         GroupId = "g",
@@ -303,7 +309,13 @@ public sealed class GroupCoordinatorTests : IAsyncDisposable
                 )
             ).ProtocolName
         );
-        var left = await _coordinator.Leave(new() { GroupId = "g", MemberId = "x" }, V8 with { ApiVersion = 2 });
+        var left = await _coordinator.Classic.Leave(
+            new() { GroupId = "g", MemberId = "x" },
+            V8 with
+            {
+                ApiVersion = 2,
+            }
+        );
         Assert.Equal((ErrorCode.UnknownMemberId, 0), (left.ErrorCode, left.Members.Count));
         await Commit("g", 1, 5);
         var fetch = new OffsetFetchRequest
@@ -313,14 +325,17 @@ public sealed class GroupCoordinatorTests : IAsyncDisposable
         };
         Assert.Equal(
             5,
-            (await _coordinator.FetchOffsets(fetch, V8 with { ApiVersion = 7 })).Topics[0].Partitions[0].CommittedOffset
+            (await _coordinator.Offsets.Fetch(fetch, V8 with { ApiVersion = 7 }))
+                .Topics[0]
+                .Partitions[0]
+                .CommittedOffset
         );
         _coordinator.OnResigned(0);
         Assert.Equal(
             ErrorCode.NotCoordinator,
-            (await _coordinator.FetchOffsets(fetch, V8 with { ApiVersion = 7 })).ErrorCode
+            (await _coordinator.Offsets.Fetch(fetch, V8 with { ApiVersion = 7 })).ErrorCode
         );
-        var old = await _coordinator.FetchOffsets(fetch, V8 with { ApiVersion = 1 });
+        var old = await _coordinator.Offsets.Fetch(fetch, V8 with { ApiVersion = 1 });
         Assert.Equal(
             (ErrorCode.None, ErrorCode.NotCoordinator),
             (old.ErrorCode, old.Topics[0].Partitions[0].ErrorCode)

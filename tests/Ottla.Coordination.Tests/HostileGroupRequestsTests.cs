@@ -26,7 +26,7 @@ public sealed class HostileGroupRequestsTests : IAsyncDisposable
         await First.OnElected(0, new LeaderEpoch(1));
         Assert.Equal(ErrorCode.None, await Commit(First, Steady, 5));
         _member = await _fixture.StableGroup(First, "classic");
-        var joined = await First.ConsumerHeartbeat(HeartbeatOf("consumer"), V8 with { ApiVersion = 1 });
+        var joined = await First.Consumer.Heartbeat(HeartbeatOf("consumer"), V8 with { ApiVersion = 1 });
         Assert.Equal(ErrorCode.None, joined.ErrorCode);
         List<Task> responses = [];
         foreach (var (api, versions, make, run) in Requests())
@@ -65,7 +65,7 @@ public sealed class HostileGroupRequestsTests : IAsyncDisposable
             ApiKey.OffsetCommit,
             [2, 7, 9, 10],
             () => CommitOf("committed", 1),
-            (r, c) => First.CommitOffsets((OffsetCommitRequest)r, c)
+            (r, c) => First.Offsets.Commit((OffsetCommitRequest)r, c)
         );
         yield return (
             ApiKey.OffsetFetch,
@@ -76,7 +76,7 @@ public sealed class HostileGroupRequestsTests : IAsyncDisposable
                     GroupId = "committed",
                     Topics = [new() { Name = "orders", PartitionIndexes = [0] }],
                 },
-            (r, c) => First.FetchOffsets((OffsetFetchRequest)r, c)
+            (r, c) => First.Offsets.Fetch((OffsetFetchRequest)r, c)
         );
         yield return (
             ApiKey.OffsetFetch,
@@ -95,7 +95,7 @@ public sealed class HostileGroupRequestsTests : IAsyncDisposable
                         },
                     ],
                 },
-            (r, c) => First.FetchOffsets((OffsetFetchRequest)r, c)
+            (r, c) => First.Offsets.Fetch((OffsetFetchRequest)r, c)
         );
         foreach (
             var (group, member) in new[]
@@ -111,7 +111,7 @@ public sealed class HostileGroupRequestsTests : IAsyncDisposable
                 ApiKey.JoinGroup,
                 [0, 3, 5, 9],
                 () => JoinOf(group, member),
-                (r, c) => First.Join((JoinGroupRequest)r, c)
+                (r, c) => First.Classic.Join((JoinGroupRequest)r, c)
             );
         yield return (
             ApiKey.SyncGroup,
@@ -127,7 +127,7 @@ public sealed class HostileGroupRequestsTests : IAsyncDisposable
                     ProtocolType = "consumer",
                     Assignments = [new() { MemberId = _member, Assignment = new byte[] { 1 } }],
                 },
-            (r, c) => First.Sync((SyncGroupRequest)r, c)
+            (r, c) => First.Classic.Sync((SyncGroupRequest)r, c)
         );
         yield return (
             ApiKey.Heartbeat,
@@ -139,7 +139,7 @@ public sealed class HostileGroupRequestsTests : IAsyncDisposable
                     MemberId = _member,
                     GenerationId = 1,
                 },
-            (r, c) => First.Heartbeat((HeartbeatRequest)r, c)
+            (r, c) => First.Classic.Heartbeat((HeartbeatRequest)r, c)
         );
         yield return (
             ApiKey.LeaveGroup,
@@ -151,25 +151,25 @@ public sealed class HostileGroupRequestsTests : IAsyncDisposable
                     MemberId = "x",
                     Members = [new() { MemberId = "x", GroupInstanceId = "i" }],
                 },
-            (r, c) => First.Leave((LeaveGroupRequest)r, c)
+            (r, c) => First.Classic.Leave((LeaveGroupRequest)r, c)
         );
         yield return (
             ApiKey.DescribeGroups,
             [0, 6],
             () => new DescribeGroupsRequest { Groups = ["classic"] },
-            (r, c) => First.DescribeGroups((DescribeGroupsRequest)r, c)
+            (r, c) => First.Admin.DescribeGroups((DescribeGroupsRequest)r, c)
         );
         yield return (
             ApiKey.ListGroups,
             [0, 5],
             () => new ListGroupsRequest { StatesFilter = ["Stable"], TypesFilter = ["classic"] },
-            (r, c) => First.ListGroups((ListGroupsRequest)r, c)
+            (r, c) => First.Admin.ListGroups((ListGroupsRequest)r, c)
         );
         yield return (
             ApiKey.DeleteGroups,
             [0, 2],
             () => new DeleteGroupsRequest { GroupsNames = ["committed"] },
-            (r, c) => First.DeleteGroups((DeleteGroupsRequest)r, c)
+            (r, c) => First.Admin.DeleteGroups((DeleteGroupsRequest)r, c)
         );
         yield return (
             ApiKey.OffsetDelete,
@@ -180,7 +180,7 @@ public sealed class HostileGroupRequestsTests : IAsyncDisposable
                     GroupId = "committed",
                     Topics = [new() { Name = "orders", Partitions = [new() { PartitionIndex = 0 }] }],
                 },
-            (r, c) => First.DeleteOffsets((OffsetDeleteRequest)r, c)
+            (r, c) => First.Offsets.Delete((OffsetDeleteRequest)r, c)
         );
         foreach (
             var (group, member, epoch) in new[]
@@ -197,14 +197,14 @@ public sealed class HostileGroupRequestsTests : IAsyncDisposable
                 ApiKey.ConsumerGroupHeartbeat,
                 [0, 1],
                 () => HeartbeatOf(group, member, epoch),
-                (r, c) => First.ConsumerHeartbeat((ConsumerGroupHeartbeatRequest)r, c)
+                (r, c) => First.Consumer.Heartbeat((ConsumerGroupHeartbeatRequest)r, c)
             );
         }
         yield return (
             ApiKey.ConsumerGroupDescribe,
             [0, 1],
             () => new ConsumerGroupDescribeRequest { GroupIds = ["consumer"] },
-            (r, c) => First.DescribeConsumerGroups((ConsumerGroupDescribeRequest)r, c)
+            (r, c) => First.Consumer.Describe((ConsumerGroupDescribeRequest)r, c)
         );
     }
 
@@ -234,7 +234,7 @@ public sealed class HostileGroupRequestsTests : IAsyncDisposable
             wide.Topics[0].Partitions.Add(new() { PartitionIndex = i, CommittedMetadata = new string('m', 4_000) });
         wide.Topics[0].Partitions.AddRange([.. Enumerable.Repeat(wide.Topics[0].Partitions[^1], 200)]);
         var before = Enumerable.Range(0, 10).Select(i => Commit(First, "before" + i, i)).ToList();
-        var large = First.CommitOffsets(wide, V8);
+        var large = First.Offsets.Commit(wide, V8);
         var after = Enumerable.Range(0, 10).Select(i => Commit(First, "after" + i, i)).ToList();
         _fixture.Log.Gate.SetResult();
         Assert.All((await large).Topics[0].Partitions, p => Assert.Equal(ErrorCode.UnknownServerError, p.ErrorCode));
@@ -252,10 +252,10 @@ public sealed class HostileGroupRequestsTests : IAsyncDisposable
         _fixture.Log.BytesMax = 1_000;
         Assert.Equal(
             ErrorCode.None,
-            (await First.DeleteGroups(new() { GroupsNames = ["g"] }, V8)).Results[0].ErrorCode
+            (await First.Admin.DeleteGroups(new() { GroupsNames = ["g"] }, V8)).Results[0].ErrorCode
         );
         Assert.True(_fixture.Log.BatchSizes.Count > 102, $"{_fixture.Log.BatchSizes.Count} batches");
-        Assert.Empty((await First.ListGroups(new(), V8)).Groups);
+        Assert.Empty((await First.Admin.ListGroups(new(), V8)).Groups);
     }
 
     [Fact]
@@ -266,7 +266,7 @@ public sealed class HostileGroupRequestsTests : IAsyncDisposable
             Assert.Equal(ErrorCode.None, await Commit(First, "g", i, partition: i));
         _fixture.Log.BytesMax = 1_000;
         _fixture.Log.Gate = new TaskCompletionSource();
-        var deleting = First.DeleteGroups(new() { GroupsNames = ["g"] }, V8);
+        var deleting = First.Admin.DeleteGroups(new() { GroupsNames = ["g"] }, V8);
         await TestWait.UntilEqual(101, () => _fixture.Log.AppendAttempts);
         _fixture.Log.AppendError = ErrorCode.NotEnoughReplicas;
         _fixture.Log.Gate.SetResult();
@@ -275,7 +275,7 @@ public sealed class HostileGroupRequestsTests : IAsyncDisposable
         Assert.Equal(99, await Committed(First, "g", 99));
         Assert.Equal(
             ErrorCode.None,
-            (await First.DeleteGroups(new() { GroupsNames = ["g"] }, V8)).Results[0].ErrorCode
+            (await First.Admin.DeleteGroups(new() { GroupsNames = ["g"] }, V8)).Results[0].ErrorCode
         );
     }
 

@@ -37,7 +37,7 @@ public sealed class ShortStepsTests : IAsyncDisposable
                 .Range(0, partitions)
                 .Select(p => new OffsetCommitRequest.OffsetCommitRequestPartition { PartitionIndex = p }),
         ];
-        var response = _coordinator.CommitOffsets(request, CoordinatorFixture.V8 with { IsOneOfMany = isOneOfMany });
+        var response = _coordinator.Offsets.Commit(request, CoordinatorFixture.V8 with { IsOneOfMany = isOneOfMany });
         Assert.Equal(isInline, response.IsCompleted);
         _loops.Turns.RunAll();
         Assert.Equal([partitions], _fixture.Log.BatchSizes);
@@ -65,7 +65,7 @@ public sealed class ShortStepsTests : IAsyncDisposable
                     }),
             ],
         };
-        Assert.Equal(isInline, _coordinator.FetchOffsets(request, CoordinatorFixture.V8).IsCompleted);
+        Assert.Equal(isInline, _coordinator.Offsets.Fetch(request, CoordinatorFixture.V8).IsCompleted);
     }
 
     private sealed class InliningScheduler : ILoopScheduler

@@ -20,7 +20,9 @@ public sealed class SteppedClockTests : IAsyncDisposable
         await _fixture.First.OnElected(0, new LeaderEpoch(1));
         var member = await _fixture.StableGroup(_fixture.First, "team");
         // The unused member ID expires before the session does, which makes the shard check its deadlines.
-        var unused = await _fixture.First.Join(JoinOf("other"), V8 with { ApiVersion = 5 }).WaitAsync(TestWait.Timeout);
+        var unused = await _fixture
+            .First.Classic.Join(JoinOf("other"), V8 with { ApiVersion = 5 })
+            .WaitAsync(TestWait.Timeout);
         Assert.Equal(ErrorCode.MemberIdRequired, unused.ErrorCode);
         _fixture.Time.WallClockShift = TimeSpan.FromDays(days);
         _fixture.Time.Advance(TimeSpan.FromSeconds(30));
@@ -46,7 +48,7 @@ public sealed class SteppedClockTests : IAsyncDisposable
     private async Task<ErrorCode> Heartbeat(string member) =>
         (
             await _fixture
-                .First.Heartbeat(
+                .First.Classic.Heartbeat(
                     new HeartbeatRequest
                     {
                         GroupId = "team",

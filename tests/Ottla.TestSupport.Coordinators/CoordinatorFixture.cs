@@ -109,7 +109,7 @@ internal sealed class CoordinatorFixture : IAsyncDisposable
         int partition = 0,
         string topic = "orders"
     ) =>
-        (await coordinator.CommitOffsets(CommitOf(group, offset, partition, topic), V8).WaitAsync(TestWait.Timeout))
+        (await coordinator.Offsets.Commit(CommitOf(group, offset, partition, topic), V8).WaitAsync(TestWait.Timeout))
             .Topics[0]
             .Partitions[0]
             .ErrorCode;
@@ -121,7 +121,7 @@ internal sealed class CoordinatorFixture : IAsyncDisposable
         {
             Groups = [new() { GroupId = group, Topics = [new() { Name = "orders", PartitionIndexes = [partition] }] }],
         };
-        var response = (await coordinator.FetchOffsets(request, V8).WaitAsync(TestWait.Timeout)).Groups[0];
+        var response = (await coordinator.Offsets.Fetch(request, V8).WaitAsync(TestWait.Timeout)).Groups[0];
         return response.ErrorCode == ErrorCode.None
             ? response.Topics[0].Partitions[0].CommittedOffset
             : -(long)response.ErrorCode;
@@ -141,7 +141,7 @@ internal sealed class CoordinatorFixture : IAsyncDisposable
     /// <summary>Creates a group with one member in generation 1, and returns the member ID.</summary>
     public async Task<string> StableGroup(GroupCoordinator coordinator, string group)
     {
-        var joining = coordinator.Join(JoinOf(group), V8 with { ApiVersion = 3 });
+        var joining = coordinator.Classic.Join(JoinOf(group), V8 with { ApiVersion = 3 });
         await TestWait.Until(() =>
         {
             Time.Advance(TimeSpan.Zero);
@@ -152,7 +152,7 @@ internal sealed class CoordinatorFixture : IAsyncDisposable
         Assert.Equal(
             ErrorCode.None,
             (
-                await coordinator.Sync(
+                await coordinator.Classic.Sync(
                     new()
                     {
                         GroupId = group,

@@ -35,6 +35,6 @@ internal sealed class OffsetCommit(GroupCoordinator groups, PublishedMetadata cl
             LocalCommits.AddLeaderEpochs(request, cluster.Image);
         var mayBeReset = groups.Events.OnJump is not null && _resets.IsReset(context);
         var caller = context.ToCoordinatorCaller() with { ResumesInPollRound = true, MayBeReset = mayBeReset };
-        return new(groups.CommitOffsets(request, caller)!);
+        return new(groups.Offsets.Commit(request, caller)!);
     }
 }

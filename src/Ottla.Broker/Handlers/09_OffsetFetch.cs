@@ -15,5 +15,5 @@ internal sealed class OffsetFetch(GroupCoordinator groups) : IHandler<OffsetFetc
     public static VersionRange Versions => new(1, 10);
 
     public ValueTask<OffsetFetchResponse?> Handle(OffsetFetchRequest request, RequestContext context) =>
-        new(groups.FetchOffsets(request, context.ToCoordinatorCaller())!);
+        new(groups.Offsets.Fetch(request, context.ToCoordinatorCaller())!);
 }

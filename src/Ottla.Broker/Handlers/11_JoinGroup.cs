@@ -44,5 +44,5 @@ internal sealed class JoinGroup(GroupCoordinator groups) : IHandler<JoinGroupReq
     }
 
     private async Task<JoinGroupResponse?> Join(JoinGroupRequest request, Caller context) =>
-        await groups.Join(request, context).ConfigureAwait(false);
+        await groups.Classic.Join(request, context).ConfigureAwait(false);
 }

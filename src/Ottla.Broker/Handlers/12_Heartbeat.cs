@@ -14,5 +14,5 @@ internal sealed class Heartbeat(GroupCoordinator groups) : IHandler<HeartbeatReq
     public static VersionRange Versions => new(0, 4);
 
     public ValueTask<HeartbeatResponse?> Handle(HeartbeatRequest request, RequestContext context) =>
-        new(groups.Heartbeat(request, context.ToCoordinatorCaller())!);
+        new(groups.Classic.Heartbeat(request, context.ToCoordinatorCaller())!);
 }

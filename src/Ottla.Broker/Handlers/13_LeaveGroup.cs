@@ -15,5 +15,5 @@ internal sealed class LeaveGroup(GroupCoordinator groups) : IHandler<LeaveGroupR
     public static VersionRange Versions => new(0, 5);
 
     public async ValueTask<LeaveGroupResponse?> Handle(LeaveGroupRequest request, RequestContext context) =>
-        await groups.Leave(request, context.ToCoordinatorCaller()).ConfigureAwait(false);
+        await groups.Classic.Leave(request, context.ToCoordinatorCaller()).ConfigureAwait(false);
 }

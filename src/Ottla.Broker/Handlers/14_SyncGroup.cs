@@ -29,5 +29,5 @@ internal sealed class SyncGroup(GroupCoordinator groups) : IHandler<SyncGroupReq
     }
 
     private async Task<SyncGroupResponse?> Sync(SyncGroupRequest request, Caller context) =>
-        await groups.Sync(request, context).ConfigureAwait(false);
+        await groups.Classic.Sync(request, context).ConfigureAwait(false);
 }

@@ -17,7 +17,7 @@ internal sealed class DescribeGroups(GroupCoordinator groups) : IHandler<Describ
 
     public async ValueTask<DescribeGroupsResponse?> Handle(DescribeGroupsRequest request, RequestContext context)
     {
-        var response = await groups.DescribeGroups(request, context.ToCoordinatorCaller()).ConfigureAwait(false);
+        var response = await groups.Admin.DescribeGroups(request, context.ToCoordinatorCaller()).ConfigureAwait(false);
         if (!request.IncludeAuthorizedOperations)
             return response;
         foreach (var group in response.Groups)

@@ -15,7 +15,7 @@ internal sealed class ListGroups(GroupCoordinator groups) : IHandler<ListGroupsR
     public async ValueTask<ListGroupsResponse?> Handle(ListGroupsRequest request, RequestContext context)
     {
         var (response, partitions) = await groups
-            .ListGroupsAndPartitions(request, context.ToCoordinatorCaller())
+            .Admin.ListGroupsAndPartitions(request, context.ToCoordinatorCaller())
             .ConfigureAwait(false);
         if (request.UnknownTags.HasTag<CoverageRequestTag>())
         {

@@ -25,7 +25,7 @@ internal sealed class TxnOffsetCommit(TransactionalOffsets offsets, PublishedMet
     public async ValueTask<TxnOffsetCommitResponse?> Handle(TxnOffsetCommitRequest request, RequestContext context)
     {
         if (request.GroupId.Length == 0)
-            return GroupCoordinator.Refused(request, ErrorCode.InvalidGroupId);
+            return TransactionalOffsetRequests.Refused(request, ErrorCode.InvalidGroupId);
         // For a topic that is mirrored from another cluster, a leader epoch marks an offset as committed by a local
         // client. The mirror commits without an epoch.
         LocalCommits.AddLeaderEpochs(request, cluster.Image);

@@ -12,5 +12,5 @@ internal sealed class DeleteGroups(GroupCoordinator groups) : IHandler<DeleteGro
     public static VersionRange Versions => new(0, 3);
 
     public async ValueTask<DeleteGroupsResponse?> Handle(DeleteGroupsRequest request, RequestContext context) =>
-        await groups.DeleteGroups(request, context.ToCoordinatorCaller()).ConfigureAwait(false);
+        await groups.Admin.DeleteGroups(request, context.ToCoordinatorCaller()).ConfigureAwait(false);
 }

@@ -14,5 +14,5 @@ internal sealed class OffsetDelete(GroupCoordinator groups) : IHandler<OffsetDel
     public static VersionRange Versions => new(0, 0);
 
     public async ValueTask<OffsetDeleteResponse?> Handle(OffsetDeleteRequest request, RequestContext context) =>
-        await groups.DeleteOffsets(request, context.ToCoordinatorCaller()).ConfigureAwait(false);
+        await groups.Offsets.Delete(request, context.ToCoordinatorCaller()).ConfigureAwait(false);
 }

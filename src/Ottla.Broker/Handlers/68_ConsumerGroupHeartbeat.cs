@@ -20,5 +20,5 @@ internal sealed class ConsumerGroupHeartbeat(GroupCoordinator groups)
     public ValueTask<ConsumerGroupHeartbeatResponse?> Handle(
         ConsumerGroupHeartbeatRequest request,
         RequestContext context
-    ) => new(groups.ConsumerHeartbeat(request, context.ToCoordinatorCaller())!);
+    ) => new(groups.Consumer.Heartbeat(request, context.ToCoordinatorCaller())!);
 }

@@ -20,9 +20,7 @@ internal sealed class ConsumerGroupDescribe(GroupCoordinator groups)
         RequestContext context
     )
     {
-        var response = await groups
-            .DescribeConsumerGroups(request, context.ToCoordinatorCaller())
-            .ConfigureAwait(false);
+        var response = await groups.Consumer.Describe(request, context.ToCoordinatorCaller()).ConfigureAwait(false);
         if (!request.IncludeAuthorizedOperations)
             return response;
         foreach (var group in response.Groups)

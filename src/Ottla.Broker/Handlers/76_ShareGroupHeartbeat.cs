@@ -21,5 +21,5 @@ internal sealed class ShareGroupHeartbeat(GroupCoordinator groups, GroupProtocol
     public ValueTask<ShareGroupHeartbeatResponse?> Handle(ShareGroupHeartbeatRequest request, RequestContext context) =>
         protocols.ShareGroupsDisabledReason is { } disabled
             ? new(new ShareGroupHeartbeatResponse { ErrorCode = ErrorCode.UnsupportedVersion, ErrorMessage = disabled })
-            : new(groups.ShareHeartbeat(request, context.ToCoordinatorCaller())!);
+            : new(groups.Share.Heartbeat(request, context.ToCoordinatorCaller())!);
 }

@@ -36,7 +36,7 @@ internal sealed class ShareGroupDescribe(GroupCoordinator groups, GroupProtocols
         if (protocols.ShareGroupsDisabledReason is not null)
             return Refuse(request, context.ApiVersion, ErrorCode.UnsupportedVersion);
         var caller = context.ToCoordinatorCaller();
-        var described = await Task.WhenAll(request.GroupIds.Select(id => groups.DescribeShareGroup(id, caller)))
+        var described = await Task.WhenAll(request.GroupIds.Select(id => groups.Share.Describe(id, caller)))
             .ConfigureAwait(false);
         foreach (var group in described)
         {

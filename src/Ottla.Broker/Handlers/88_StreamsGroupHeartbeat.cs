@@ -37,7 +37,7 @@ internal sealed class StreamsGroupHeartbeat(
             return Failed(ErrorCode.StreamsInvalidTopology, problem);
 
         var (response, missingTopics) = await groups
-            .StreamsHeartbeat(request, context.ToCoordinatorCaller())
+            .Streams.Heartbeat(request, context.ToCoordinatorCaller())
             .ConfigureAwait(false);
         if (missingTopics.Count > 0)
             CreateMissingTopics(missingTopics, response, context);

@@ -42,7 +42,7 @@ internal sealed class StreamsGroupDescribe(GroupCoordinator groups, GroupProtoco
         if (protocols.StreamsGroupsDisabledReason is not null)
             return Refuse(request, context.ApiVersion, ErrorCode.UnsupportedVersion);
         var caller = context.ToCoordinatorCaller();
-        var described = await Task.WhenAll(request.GroupIds.Select(id => groups.DescribeStreamsGroup(id, caller)))
+        var described = await Task.WhenAll(request.GroupIds.Select(id => groups.Streams.Describe(id, caller)))
             .ConfigureAwait(false);
         foreach (var group in described.Where(static group => group.ErrorCode == ErrorCode.None))
         {

@@ -32,7 +32,7 @@ internal sealed class LagSampler(
     public async Task<SampledLags> Sample()
     {
         var coordinator = await groups.Metrics(OffsetsMax).ConfigureAwait(false);
-        var shareKeys = await groups.AllSharePartitions(OffsetsMax).ConfigureAwait(false);
+        var shareKeys = await groups.Share.AllPartitions(OffsetsMax).ConfigureAwait(false);
         var backlogs = await shares.GetBacklogs(shareKeys).ConfigureAwait(false);
 
         // Some clients commit -1 for a partition that they have not read.

@@ -89,7 +89,7 @@ internal sealed class ShareGroupMetrics : IMetricSource
     {
         var previous = _snapshots.Value;
         Dictionary<SharePartitionKey, BacklogSnapshot> snapshots = [];
-        var keys = await _groups.AllSharePartitions(_seriesMax).ConfigureAwait(false);
+        var keys = await _groups.Share.AllPartitions(_seriesMax).ConfigureAwait(false);
         foreach (var backlog in await _progress.GetBacklogs(keys).ConfigureAwait(false))
         {
             var previousSnapshot = previous.GetValueOrDefault(backlog.Key);

@@ -129,7 +129,7 @@ public static class ErrorResponses
             {
                 Markers = [.. write.Markers.Select(m => ForWriteTxnMarkers(m, error))],
             },
-            TxnOffsetCommitRequest commit => GroupCoordinator.Refused(commit, error),
+            TxnOffsetCommitRequest commit => TransactionalOffsetRequests.Refused(commit, error),
             DescribeTransactionsRequest describe => new DescribeTransactionsResponse
             {
                 TransactionStates =

@@ -50,7 +50,7 @@ internal sealed class OtherRegistryDetector(
         if (coordinator == cluster.Self)
         {
             var caller = new Caller("ottla-registry", "", NodeApis.DescribeGroups.Versions.Max, ApiKey.DescribeGroups);
-            return await groups.DescribeGroups(request, caller).WaitAsync(cancellation).ConfigureAwait(false);
+            return await groups.Admin.DescribeGroups(request, caller).WaitAsync(cancellation).ConfigureAwait(false);
         }
 
         if (links.GetLink(coordinator) is not { } link)

@@ -28,7 +28,7 @@ internal sealed class MarkerWriter(PartitionFinder finder, GroupCoordinator grou
         if (finder.Find(topicPartition.Topic, topicPartition.Partition) is not { } partition)
             return Task.FromResult(finder.GetNotHostedError(topicPartition.Topic, topicPartition.Partition));
         return topicPartition.Topic == TopicNames.ConsumerOffsets
-            ? groups.EndTransaction(topicPartition.Partition, marker)
+            ? groups.Transactions.End(topicPartition.Partition, marker)
             : Append(partition, marker);
     }
 

@@ -40,13 +40,13 @@ internal sealed class TransactionalOffsets(
         var addsPartition = caller.ApiVersion >= ImplicitAddMinVersion;
         if (!addsPartition && !isVerificationEnabled())
             return await groups
-                .CommitInTransaction(request, TransactionVerification.Waived, caller)
+                .Transactions.Commit(request, TransactionVerification.Waived, caller)
                 .ConfigureAwait(false);
         var partition = groups.PartitionOf(request.GroupId);
         var producer = new ProducerId(request.ProducerId);
         var (error, verification) = log.BeginVerification(partition, producer, request.ProducerEpoch, addsPartition);
         if (error != ErrorCode.None)
-            return GroupCoordinator.Refused(request, ErrorCode.NotCoordinator);
+            return TransactionalOffsetRequests.Refused(request, ErrorCode.NotCoordinator);
         try
         {
             // The verification is a token like Kafka's verification guard. It is null if the log already knows that
@@ -70,10 +70,10 @@ internal sealed class TransactionalOffsets(
                     .ConfigureAwait(false);
                 var clientError = ToClientError(response.ErrorOf(offsetsPartition), caller.ApiVersion);
                 if (clientError != ErrorCode.None)
-                    return GroupCoordinator.Refused(request, clientError);
+                    return TransactionalOffsetRequests.Refused(request, clientError);
             }
 
-            return await groups.CommitInTransaction(request, verification, caller).ConfigureAwait(false);
+            return await groups.Transactions.Commit(request, verification, caller).ConfigureAwait(false);
         }
         finally
         {

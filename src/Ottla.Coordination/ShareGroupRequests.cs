@@ -6,16 +6,15 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Coordination;
 
-// The requests of share groups (KIP-932). Each runs on the event loop of the group's shard, which holds the groups of
-// one partition of __consumer_offsets.
-public sealed partial class GroupCoordinator
+/// <summary>Sends the requests of share groups (KIP-932) to their shards. Thread-safe.</summary>
+public sealed class ShareGroupRequests(GroupShards shards)
 {
     /// <summary>
     /// Handles ShareGroupHeartbeat. A heartbeat that affects only its sender can run on the calling thread, except
     /// under load (`IsOneOfMany`), when it is queued on the shard's loop.
     /// </summary>
-    public Task<ShareGroupHeartbeatResponse> ShareHeartbeat(ShareGroupHeartbeatRequest request, Caller caller) =>
-        RunOnGroupShard<ShareGroupHeartbeatResponse>(
+    public Task<ShareGroupHeartbeatResponse> Heartbeat(ShareGroupHeartbeatRequest request, Caller caller) =>
+        shards.Run<ShareGroupHeartbeatResponse>(
             request.GroupId,
             caller,
             static error => ShareGroupManager.ErrorResponse(GroupError.Of(error)),
@@ -23,10 +22,10 @@ public sealed partial class GroupCoordinator
             canRunInline: caller.IsOneOfMany ? null : shard => shard.Share.AffectsOnlySender(request)
         );
 
-    public Task<ShareGroupDescribeResponse.DescribedGroup> DescribeShareGroup(string groupId, Caller caller) =>
+    public Task<ShareGroupDescribeResponse.DescribedGroup> Describe(string groupId, Caller caller) =>
         groupId.Length == 0
             ? Task.FromResult(new ShareGroupDescribeResponse.DescribedGroup { ErrorCode = ErrorCode.InvalidGroupId })
-            : RunOnGroupShard<ShareGroupDescribeResponse.DescribedGroup>(
+            : shards.Run<ShareGroupDescribeResponse.DescribedGroup>(
                 groupId,
                 caller,
                 error => new() { GroupId = groupId, ErrorCode = error },
@@ -34,10 +33,10 @@ public sealed partial class GroupCoordinator
             );
 
     /// <summary>The share partitions of all groups that this node coordinates, for metrics.</summary>
-    public async Task<List<SharePartitionKey>> AllSharePartitions(int max)
+    public async Task<List<SharePartitionKey>> AllPartitions(int max)
     {
         List<SharePartitionKey> keys = [];
-        foreach (var host in Shards)
+        foreach (var host in shards.All)
         {
             await host.InspectIfActive(shard => keys.AddRange(SharePartitionsOf(shard).Take(max - keys.Count)))
                 .ConfigureAwait(false);
@@ -50,23 +49,4 @@ public sealed partial class GroupCoordinator
         from shareGroup in shard.Groups.Values.OfType<ShareGroup>()
         from partition in shard.SharePartitions.PartitionsWithState(shareGroup.Id, withInitializing: true)
         select new SharePartitionKey(shareGroup.Id, partition.Topic, partition.Partition);
-
-    /// <summary>
-    /// Deletes a share group whose partitions still have delivery state in the share coordinator: first that state,
-    /// then the group.
-    /// </summary>
-    private async Task<ErrorCode> DeleteShareGroup(string groupId, Caller caller)
-    {
-        // Null selects all of the group's topics.
-        var deleted = await ShareOffsets.Delete(groupId, null, caller).ConfigureAwait(false);
-        if (deleted.Error is not null)
-            return deleted.Error.Code;
-        var result = await DeleteUnlessShareStateExists(groupId, caller).ConfigureAwait(false);
-
-        // If the group still has state, the internal error code must not reach the client, which gets a retriable error
-        // instead.
-        return result.ErrorCode == ShareGroup.MustDeleteStateFirst
-            ? ErrorCode.CoordinatorNotAvailable
-            : result.ErrorCode;
-    }
 }

@@ -4,10 +4,8 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Coordination;
 
-// ListGroups, DescribeGroups and DeleteGroups. Each request runs on the event loop of a shard, which holds the groups
-// of one partition of __consumer_offsets. RunOnGroupShard takes a function that builds an error response, and then the
-// operation itself. The operation fills a Decision with the records to append and the response to send afterwards.
-public sealed partial class GroupCoordinator
+/// <summary>Lists, describes and deletes groups on their shards. Thread-safe.</summary>
+public sealed class GroupAdminRequests(GroupShards shards, ShareOffsets shareOffsets)
 {
     /// <summary>
     /// ListGroups, versions 0 to 5: the groups that this node coordinates. The whole request fails if any partition is
@@ -22,7 +20,8 @@ public sealed partial class GroupCoordinator
         Caller context
     )
     {
-        var shardResponses = await RunOnAllShards(
+        var shardResponses = await shards
+            .RunOnAll(
                 context,
                 (shard, _) =>
                     new ListGroupsResponse
@@ -72,7 +71,7 @@ public sealed partial class GroupCoordinator
         };
 
     private Task<DescribeGroupsResponse.DescribedGroup> DescribeSingleGroup(string groupId, Caller context) =>
-        RunOnGroupShard<DescribeGroupsResponse.DescribedGroup>(
+        shards.Run<DescribeGroupsResponse.DescribedGroup>(
             groupId,
             context,
             error => new() { GroupId = groupId, ErrorCode = error },
@@ -97,7 +96,7 @@ public sealed partial class GroupCoordinator
         string groupId,
         Caller context
     ) =>
-        RunOnGroupShard<DeleteGroupsResponse.DeletableGroupResult>(
+        shards.Run<DeleteGroupsResponse.DeletableGroupResult>(
             groupId,
             context,
             error => new() { GroupId = groupId, ErrorCode = error },
@@ -107,4 +106,23 @@ public sealed partial class GroupCoordinator
                     new() { GroupId = groupId, ErrorCode = shard.Administration.Delete(groupId, decision) }
                 )
         );
+
+    /// <summary>
+    /// Deletes a share group whose partitions still have delivery state in the share coordinator: first that state,
+    /// then the group.
+    /// </summary>
+    private async Task<ErrorCode> DeleteShareGroup(string groupId, Caller caller)
+    {
+        // Null selects all of the group's topics.
+        var deleted = await shareOffsets.Delete(groupId, null, caller).ConfigureAwait(false);
+        if (deleted.Error is not null)
+            return deleted.Error.Code;
+        var result = await DeleteUnlessShareStateExists(groupId, caller).ConfigureAwait(false);
+
+        // If the group still has state, the internal error code must not reach the client, which gets a retriable error
+        // instead.
+        return result.ErrorCode == ShareGroup.MustDeleteStateFirst
+            ? ErrorCode.CoordinatorNotAvailable
+            : result.ErrorCode;
+    }
 }

@@ -4,9 +4,8 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Coordination;
 
-// The requests of consumer groups (KIP-848). Each runs on the event loop of the group's shard, which holds the groups
-// of one partition of __consumer_offsets.
-public sealed partial class GroupCoordinator
+/// <summary>Sends the requests of consumer groups (KIP-848) to their shards. Thread-safe.</summary>
+public sealed class ConsumerGroupRequests(GroupShards shards, GroupSettings settings, TimeProvider time)
 {
     /// <summary>ConsumerGroupHeartbeat, versions 0 and 1 (KIP-848).</summary>
     /// <remarks>
@@ -14,7 +13,7 @@ public sealed partial class GroupCoordinator
     /// (`IsOneOfMany`), heartbeats are queued on the shard's loop, where they share appends while the connection reads
     /// the next requests.
     /// </remarks>
-    public Task<ConsumerGroupHeartbeatResponse> ConsumerHeartbeat(ConsumerGroupHeartbeatRequest request, Caller context)
+    public Task<ConsumerGroupHeartbeatResponse> Heartbeat(ConsumerGroupHeartbeatRequest request, Caller context)
     {
         if (!settings.IsConsumerProtocolEnabled)
             return Task.FromResult(ProtocolDisabled());
@@ -23,7 +22,7 @@ public sealed partial class GroupCoordinator
         // join (epoch 0) or leave (negative epoch) names no member, because it may replace another member or end the
         // group.
         var isJoinOrLeave = request.MemberEpoch <= ConsumerMember.JoinEpoch;
-        return RunOnGroupShard<ConsumerGroupHeartbeatResponse>(
+        return shards.Run<ConsumerGroupHeartbeatResponse>(
             request.GroupId,
             context,
             static error => new() { ErrorCode = error },
@@ -36,10 +35,7 @@ public sealed partial class GroupCoordinator
     }
 
     /// <summary>ConsumerGroupDescribe, versions 0 and 1. The handler fills in the authorized operations.</summary>
-    public async Task<ConsumerGroupDescribeResponse> DescribeConsumerGroups(
-        ConsumerGroupDescribeRequest request,
-        Caller context
-    ) =>
+    public async Task<ConsumerGroupDescribeResponse> Describe(ConsumerGroupDescribeRequest request, Caller context) =>
         new()
         {
             Groups =
@@ -64,7 +60,7 @@ public sealed partial class GroupCoordinator
             return Task.FromResult(ErrorResult(ErrorCode.UnsupportedVersion));
         return groupId.Length == 0
             ? Task.FromResult(ErrorResult(ErrorCode.InvalidGroupId))
-            : RunOnGroupShard<ConsumerGroupDescribeResponse.DescribedGroup>(
+            : shards.Run<ConsumerGroupDescribeResponse.DescribedGroup>(
                 groupId,
                 context,
                 ErrorResult,

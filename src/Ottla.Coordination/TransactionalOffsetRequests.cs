@@ -5,9 +5,8 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Coordination;
 
-// Transactional offset commits. Each request runs on the event loop of a shard, which holds the groups of one partition
-// of __consumer_offsets. The request fills a Decision with the records to append and the response to send afterwards.
-public sealed partial class GroupCoordinator
+/// <summary>Sends transactional offset commits and their markers to the shards. Thread-safe.</summary>
+public sealed class TransactionalOffsetRequests(GroupShards shards)
 {
     /// <summary>TxnOffsetCommit, versions 0 to 6. The offsets become visible when the transaction commits.</summary>
     /// <param name="request">The offsets to commit.</param>
@@ -15,12 +14,12 @@ public sealed partial class GroupCoordinator
     /// The proof that the transaction is open, or null if it was already open in this partition.
     /// </param>
     /// <param name="context">The request context.</param>
-    public Task<TxnOffsetCommitResponse> CommitInTransaction(
+    public Task<TxnOffsetCommitResponse> Commit(
         TxnOffsetCommitRequest request,
         TransactionVerification? verification,
         Caller context
     ) =>
-        RunOnGroupShard<TxnOffsetCommitResponse>(
+        shards.Run<TxnOffsetCommitResponse>(
             request.GroupId,
             context,
             error => Refused(request, error),
@@ -57,9 +56,9 @@ public sealed partial class GroupCoordinator
     /// visible or discards them. It completes when the marker is replicated, and returns the error codes of an ordinary
     /// partition.
     /// </summary>
-    public async Task<ErrorCode> EndTransaction(int partition, TransactionalWrite marker)
+    public async Task<ErrorCode> End(int partition, TransactionalWrite marker)
     {
-        if (!_shards.TryGetValue(partition, out var host))
+        if (!shards.TryGet(partition, out var host))
             return ErrorCode.NotLeaderOrFollower;
         // A transaction can have offsets of several groups, so the operation is for the whole shard (StepScope.All).
         var result = await host.Submit<MarkerResult>(

@@ -4,11 +4,20 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Coordination;
 
-// The requests for committed offsets. Each runs on the event loop of the group's shard, which holds the groups of one
-// partition of __consumer_offsets. If that loop is idle and `canRunInline` returns true, the request runs on its
-// connection's thread instead. That is allowed for a small, lone request: it names few partitions, and the caller has
-// no further requests to handle right away (`IsOneOfMany` is false).
-public sealed partial class GroupCoordinator
+/// <summary>Sends the requests for committed offsets to the shards of their groups. Thread-safe.</summary>
+/// <remarks>
+/// A small, lone request can run on its connection's thread: it names few partitions, and the caller has no further
+/// requests to handle right away (`IsOneOfMany` is false).
+/// </remarks>
+/// <param name="catchUpWithController">Returns whether the broker's metadata is now current.</param>
+public sealed class OffsetRequests(
+    GroupShards shards,
+    GroupSettings settings,
+    ICoordinatorLog log,
+    ITopicCatalog topics,
+    TimeProvider time,
+    Func<Task<bool>> catchUpWithController
+)
 {
     /// <summary>
     /// OffsetCommit, versions 2 to 10. The coordinator reports the errors for unknown topics. The broker's request
@@ -17,11 +26,11 @@ public sealed partial class GroupCoordinator
     /// <remarks>
     /// A small, lone commit runs on its connection's thread. Under load, commits share appends on the shard's loop.
     /// </remarks>
-    public Task<OffsetCommitResponse> CommitOffsets(OffsetCommitRequest request, Caller context)
+    public Task<OffsetCommitResponse> Commit(OffsetCommitRequest request, Caller context)
     {
         var isSmallLoneRequest =
             !context.IsOneOfMany && HasFewPartitions(request.Topics, static topic => topic.Partitions.Count);
-        return RunOnGroupShard<OffsetCommitResponse>(
+        return shards.Run<OffsetCommitResponse>(
             request.GroupId,
             context,
             error => OffsetMessages.ErrorResponse(request, error),
@@ -38,7 +47,7 @@ public sealed partial class GroupCoordinator
     /// OffsetFetch, versions 1 to 10. From version 8, a request can name several groups, which may belong to different
     /// shards.
     /// </summary>
-    public async Task<OffsetFetchResponse> FetchOffsets(OffsetFetchRequest request, Caller context)
+    public async Task<OffsetFetchResponse> Fetch(OffsetFetchRequest request, Caller context)
     {
         if (context.ApiVersion >= 8)
         {
@@ -93,9 +102,9 @@ public sealed partial class GroupCoordinator
         Caller context
     )
     {
-        if (!_shards.ContainsKey(PartitionOf(group.GroupId)))
+        if (!shards.TryGet(shards.PartitionOf(group.GroupId), out _))
             return new() { GroupId = group.GroupId, ErrorCode = ErrorCode.NotCoordinator };
-        if (!await CatchUpWithController().ConfigureAwait(false))
+        if (!await catchUpWithController().ConfigureAwait(false))
             return new() { GroupId = group.GroupId, ErrorCode = ErrorCode.CoordinatorLoadInProgress };
 
         return await FetchKnownPartitions(group, requireStable, context).ConfigureAwait(false);
@@ -106,7 +115,7 @@ public sealed partial class GroupCoordinator
         Caller context
     )
     {
-        var error = await ConfirmLeadership(PartitionOf(group.GroupId)).ConfigureAwait(false);
+        var error = await ConfirmLeadership(shards.PartitionOf(group.GroupId)).ConfigureAwait(false);
         // On any failure, the client must rediscover the coordinator.
         var response =
             error == ErrorCode.None
@@ -126,7 +135,7 @@ public sealed partial class GroupCoordinator
 
     private async Task<ErrorCode> ConfirmLeadership(int partition)
     {
-        var leadershipCheck = _shards.TryGetValue(partition, out var host)
+        var leadershipCheck = shards.TryGet(partition, out var host)
             ? log.ConfirmLeadership(partition, host.Epoch)
             : Task.FromResult(ErrorCode.NotCoordinator);
         // Wait without throwing on a timeout. SuppressThrowing requires the non-generic Task.
@@ -146,7 +155,7 @@ public sealed partial class GroupCoordinator
             !context.IsOneOfMany
             && group.Topics is { } requested
             && HasFewPartitions(requested, static topic => topic.PartitionIndexes.Count);
-        return RunOnGroupShard<OffsetFetchResponse.OffsetFetchResponseGroup>(
+        return shards.Run<OffsetFetchResponse.OffsetFetchResponseGroup>(
             group.GroupId,
             context,
             error => new() { GroupId = group.GroupId, ErrorCode = error },
@@ -157,10 +166,10 @@ public sealed partial class GroupCoordinator
     }
 
     /// <summary>OffsetDelete, version 0.</summary>
-    public Task<OffsetDeleteResponse> DeleteOffsets(OffsetDeleteRequest request, Caller context) =>
+    public Task<OffsetDeleteResponse> Delete(OffsetDeleteRequest request, Caller context) =>
         request.GroupId.Length == 0
             ? Task.FromResult(new OffsetDeleteResponse { ErrorCode = ErrorCode.InvalidGroupId })
-            : RunOnGroupShard<OffsetDeleteResponse>(
+            : shards.Run<OffsetDeleteResponse>(
                 request.GroupId,
                 context,
                 static error => new() { ErrorCode = error },

@@ -4,11 +4,8 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Coordination;
 
-// The requests of the classic group protocol. Each runs on the event loop of the group's shard, which holds the groups
-// of one partition of __consumer_offsets. If that loop is idle and `canRunInline` returns true, the request runs on its
-// connection's thread instead. The shard fills a Decision with the records to append and the response to send
-// afterwards.
-public sealed partial class GroupCoordinator
+/// <summary>Sends the requests of the classic group protocol to the shards of their groups. Thread-safe.</summary>
+public sealed class ClassicGroupRequests(GroupShards shards, GroupSettings settings)
 {
     /// <summary>
     /// The most protocols that a JoinGroup may list and still run on its connection's thread. No real client has more.
@@ -40,7 +37,7 @@ public sealed partial class GroupCoordinator
         if (!isSessionTimeoutValid)
             return Task.FromResult(ErrorResponse(ErrorCode.InvalidSessionTimeout));
 
-        return RunOnGroupShard<JoinGroupResponse>(
+        return shards.Run<JoinGroupResponse>(
             request.GroupId,
             context,
             ErrorResponse,
@@ -59,7 +56,7 @@ public sealed partial class GroupCoordinator
     public Task<SyncGroupResponse> Sync(SyncGroupRequest request, Caller context) =>
         request.GroupId.Length == 0
             ? Task.FromResult(ClassicResponses.SyncError(ErrorCode.InvalidGroupId))
-            : RunOnGroupShard<SyncGroupResponse>(
+            : shards.Run<SyncGroupResponse>(
                 request.GroupId,
                 context,
                 ClassicResponses.SyncError,
@@ -74,7 +71,7 @@ public sealed partial class GroupCoordinator
     {
         return request.GroupId.Length == 0
             ? Task.FromResult(ErrorResponse(ErrorCode.InvalidGroupId))
-            : RunOnGroupShard<HeartbeatResponse>(
+            : shards.Run<HeartbeatResponse>(
                 request.GroupId,
                 context,
                 ErrorResponse,
@@ -97,7 +94,8 @@ public sealed partial class GroupCoordinator
         var isSingleMember = context.ApiVersion < 3;
         if (isSingleMember)
             request.Members = [new() { MemberId = request.MemberId }];
-        var response = await RunOnGroupShard<LeaveGroupResponse>(
+        var response = await shards
+            .Run<LeaveGroupResponse>(
                 request.GroupId,
                 context,
                 static error => new() { ErrorCode = error },
