@@ -116,6 +116,10 @@ internal sealed class HistoryRecorder(HistoryStore store, TimeProvider time, Act
         if (queue.Count < QueuedEventsMax)
         {
             queue.Add(entry);
+
+            // A burst that waited would reach the old generation, and stay in memory until a full collection.
+            if (queue.Count == EventsPerFrameMax)
+                Unawaited.Watch(Write(), fault);
         }
         else
         {
@@ -138,8 +142,10 @@ internal sealed class HistoryRecorder(HistoryStore store, TimeProvider time, Act
     private async Task WriteAfterDelay()
     {
         await Task.Delay(_writeDelay, time).ConfigureAwait(false);
-        await Use(static _ => { }, CancellationToken.None).ConfigureAwait(false);
+        await Write().ConfigureAwait(false);
     }
+
+    private Task Write() => Use(static _ => { }, CancellationToken.None);
 
     private void WriteQueued()
     {
