@@ -227,7 +227,9 @@ internal enum Plant
     /// </summary>
     LostEndIgnored,
 
-    /// <summary>The log start offset is inferred from the segments that are left.</summary>
+    /// <summary>
+    /// The log start offset is inferred from the segments that are left, and no earlier records are copied back.
+    /// </summary>
     LogStartInferred,
 
     /// <summary>

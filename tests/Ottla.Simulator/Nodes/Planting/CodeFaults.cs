@@ -334,7 +334,10 @@ internal static class CodeFaults
             "ExpectedClosedSegments",
             typeof(LogFaults),
             nameof(LogFaults.FromFirstFound)
-        ),
+        ) with
+        {
+            And = RestoreNoPrefix,
+        },
         [Plant.WaitingLeaderStays] = Patch.Before<LeadershipWithdrawals>(
             "Withdraw",
             typeof(ReplicationFaults),
@@ -384,11 +387,7 @@ internal static class CodeFaults
             typeof(ReplicationFaults),
             nameof(ReplicationFaults.Skip)
         ),
-        [Plant.PrefixNotRestored] = Patch.After<PrefixRestoration>(
-            "IsNeeded",
-            typeof(ReplicationFaults),
-            nameof(ReplicationFaults.No)
-        ),
+        [Plant.PrefixNotRestored] = RestoreNoPrefix,
         [Plant.WrongClockTrusted] = Patch.Before<ClockCheck>(
             "FindLead",
             typeof(ReplicationFaults),
@@ -566,6 +565,9 @@ internal static class CodeFaults
             nameof(ClientFaults.Coordination)
         ),
     };
+
+    private static Patch RestoreNoPrefix =>
+        Patch.After<PrefixRestoration>("IsNeeded", typeof(ReplicationFaults), nameof(ReplicationFaults.No));
 
     private static Patch IgnoreHandovers =>
         Patch.Before<LeaderHandover>("Read", typeof(ReplicationFaults), nameof(ReplicationFaults.Skip));

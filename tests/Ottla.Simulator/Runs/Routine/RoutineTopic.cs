@@ -27,6 +27,8 @@ internal sealed class RoutineTopic(Cluster cluster, string name, ClusterNode sho
     private readonly List<long> _leaderChangesMs = [];
     private readonly Dictionary<ClusterNode, long> _lags = [];
     private ClusterNode? _lastLeader;
+    private long _leaderSinceMs;
+    private int[] _lastIsr = [];
     private Offset _expiredOnLeaderBelow;
 
     public TopicPartition Partition { get; } = new(name, 0);
@@ -82,7 +84,10 @@ internal sealed class RoutineTopic(Cluster cluster, string name, ClusterNode sho
         }
     }
 
-    /// <summary>Notes the two events that excuse a loss. Call it more often than a fetch can be made.</summary>
+    /// <summary>
+    /// Notes the two events that excuse a loss, and checks new ISR members.
+    /// Call it more often than a fetch can be made.
+    /// </summary>
     public void Observe()
     {
         if (!IsRetentionUndone && ReplicaOn(shortRetention) is { IsLeader: true, Log: { } log })
@@ -92,9 +97,28 @@ internal sealed class RoutineTopic(Cluster cluster, string name, ClusterNode sho
         if (leader != _lastLeader && _lags.GetValueOrDefault(leader) > TailRecordsMax)
             _leaderChangesMs.Add(NowMs);
 
+        if (leader != _lastLeader)
+            _leaderSinceMs = NowMs;
         _lastLeader = leader;
         foreach (var node in cluster.Nodes)
             _lags[node] = EndOn(leader) - EndOn(node);
+        CheckNewMembers(ReplicaOn(leader)!.Registration!.Isr);
+    }
+
+    /// <summary>
+    /// A replica must not join the ISR far behind its leader. A loss would seldom show that, because a new leader
+    /// first copies from its predecessor.
+    /// </summary>
+    private void CheckNewMembers(int[] isr)
+    {
+        foreach (var node in cluster.Nodes.Where(node => isr.Contains(node.Id) && !_lastIsr.Contains(node.Id)))
+        {
+            var due = _acknowledged.FindLast(record => record.AtMs > _leaderSinceMs && record.AtMs < NowMs - AtRiskMs);
+            if (due is not null && ReplicaOn(node)?.Log?.LogEndOffset <= due.Offset)
+                cluster.ReportViolation($"{node.Host} has joined the ISR of {Partition} without offset {due.Offset}");
+        }
+
+        _lastIsr = isr;
     }
 
     public void ObserveStoppedLeader(ClusterNode node)
