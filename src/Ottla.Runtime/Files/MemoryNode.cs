@@ -158,7 +158,7 @@ internal sealed class MemoryFile(MemoryFileSystem owner, bool canCrash, int page
     /// <summary>
     /// Simulates a crash by reverting each unflushed page, and the length, independently to a random one of its
     /// versions. If an append's length survives and its page does not, the page reads as zeros. Without a random
-    /// generator, all unflushed writes are lost.
+    /// generator, all unflushed writes are lost. The file system counts its used bytes anew afterwards.
     /// </summary>
     public void Crash(Random? random)
     {
@@ -169,9 +169,6 @@ internal sealed class MemoryFile(MemoryFileSystem owner, bool canCrash, int page
             var lengths = _undoLog.Select(undo => undo.PreviousLength).Append(_length).ToArray();
             var length = lengths[random?.Next(lengths.Length) ?? 0];
             RevertPages(random);
-
-            // The path serves only for the message of a disk-full error.
-            owner.AddUsedBytes(path: "", length - _length);
             EnsureCapacity(length);
             if (length < _length)
                 _bytes.AsSpan((int)length, (int)(_length - length)).Clear();

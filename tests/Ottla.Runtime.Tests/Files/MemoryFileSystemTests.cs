@@ -152,6 +152,19 @@ public sealed class MemoryFileSystemTests
     }
 
     [Fact]
+    public void A_crash_undoes_a_truncation_on_a_full_disk_too()
+    {
+        using var file = _files.Open("/d/a", OpenFor.WritingOrCreating);
+        file.Write(0, "kept"u8);
+        file.Flush();
+        file.SetLength(1);
+        _files.CapacityBytes = _files.UsedBytes;
+        _files.Crash();
+        Assert.Equal("kept", Text("/d/a"));
+        Assert.Equal(4, _files.UsedBytes);
+    }
+
+    [Fact]
     public void A_lock_is_exclusive_until_it_is_released()
     {
         var first = _files.TryLock("/d/.lock");
