@@ -1,4 +1,3 @@
-using Ottla.Log.Handles;
 using Ottla.Log.Segments;
 using Ottla.Log.State;
 using Ottla.Protocol.Batches;
@@ -66,11 +65,10 @@ internal static class SegmentRecovery
     private static void ClearIndexes(Segment segment)
     {
         segment.ResetIndexes();
-        if ((segment.ExistingFiles & SegmentParts.TransactionIndex) != 0)
-        {
+
+        // The file remains a part of the segment even if it stays empty, so that it is flushed and deleted with it.
+        if (segment.HasTransactionIndexFile)
             segment.AbortedTransactionIndex.Truncate();
-            segment.ExistingFiles &= ~SegmentParts.TransactionIndex;
-        }
     }
 
     private static void IndexCurrentBatch(LogState log, Segment segment, BatchScanner batch)

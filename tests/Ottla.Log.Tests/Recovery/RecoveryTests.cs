@@ -63,6 +63,27 @@ public sealed class RecoveryTests
     }
 
     [Fact]
+    public void An_abort_that_recovery_has_removed_does_not_return_after_a_power_loss()
+    {
+        var fixture = new LogFixture(canCrash: true);
+        fixture.Settings = fixture.Settings with { SegmentBytes = 200 };
+        var log = fixture.Create();
+        log.AppendOne(Batches.InTransaction(7, 0, 0, "committed"));
+        var withoutMarker = fixture.Bytes(FirstLog);
+        log.AppendMarker(Batches.Marker(commits: false, 7, 0));
+        log.Close();
+        fixture.Overwrite(FirstLog, withoutMarker);
+
+        log = fixture.Open(clean: false);
+        log.AppendMarker(Batches.Marker(commits: true, 7, 0));
+        log.AppendOne(Batches.Of("in the next segment"));
+        log.Flush();
+        fixture.Disk.Crash();
+
+        Assert.Empty(fixture.Bytes("00000000000000000000.txnindex"));
+    }
+
+    [Fact]
     public void A_torn_tail_is_truncated_and_all_earlier_records_are_kept()
     {
         var whole = Batches.Of("torn");
