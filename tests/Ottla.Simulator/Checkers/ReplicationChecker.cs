@@ -52,6 +52,9 @@ internal sealed class ReplicationChecker(IReadOnlyList<ClusterNode> nodes)
             // A replica that knows of its lost end fetches it before it leads, so it may be elected.
             var end = partition is { IsLeader: false, Hosted.LostEnd: { } lost } ? lost.To : Offset.Zero;
             end = Offset.Max(end, log.CommittableEnd);
+
+            // Deleted records need no flush.
+            end = Offset.Max(end, log.LogStartOffset);
             if (
                 watched.ObserveReplica(checkNumber, node, partition, registration, end.Value, out var isChanged) is
                 { } violation
