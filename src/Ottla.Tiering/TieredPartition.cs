@@ -200,9 +200,13 @@ public sealed class TieredPartition : IRemoteCopies
         };
     }
 
-    /// <summary>Whether the catalog is current.</summary>
-    bool IRemoteCopies.IsLoaded(PartitionLog log) =>
-        _lastSync is { } sync && sync.IsAfterLastConfigChange(log) && sync.HasLostNoRecords(Key);
+    /// <summary>Whether the catalog is current, and this broker has found the listed copies in its store.</summary>
+    bool IRemoteCopies.AreKnown(PartitionLog log)
+    {
+        if (_lastSync is not { } sync || !sync.IsAfterLastConfigChange(log))
+            return false;
+        return !NeedsCheck(log, CopiedEnd(log)) && sync.HasLostNoRecords(Key);
+    }
 
     /// <summary>
     /// The offset up to which local segments may be deleted. It returns <paramref name="from"/> if none may, which is
@@ -234,9 +238,11 @@ public sealed class TieredPartition : IRemoteCopies
         if (Replica.Log is not { Settings.IsTiered: true } log)
             return Task.CompletedTask;
         var copiedEnd = CopiedEnd(log);
-        var hasNewCopies = copiedEnd > log.LocalLogStartOffset && copiedEnd > _copyCheck.SeenEnd;
-        return hasNewCopies ? _copyCheck.Run(log, copiedEnd) : Task.CompletedTask;
+        return NeedsCheck(log, copiedEnd) ? _copyCheck.Run(log, copiedEnd) : Task.CompletedTask;
     }
+
+    private bool NeedsCheck(PartitionLog log, Offset copiedEnd) =>
+        copiedEnd > log.LocalLogStartOffset && copiedEnd > _copyCheck.SeenEnd;
 
     /// <summary>Records that the metadata topic was read to its end after the log received these settings.</summary>
     internal void RecordSynced(LogSettings? settings, Func<PartitionKey, bool> hasLostNoRecords) =>

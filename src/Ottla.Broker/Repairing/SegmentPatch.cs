@@ -208,7 +208,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
     {
         var log = context.Log;
         var copy = repair.PendingCopy!;
-        var isRemoteContentKnown = !log.Settings.IsTiered || log.State.RemoteCopies?.IsLoaded(log) == true;
+        var isRemoteContentKnown = !log.Settings.IsTiered || log.State.RemoteCopies?.AreKnown(log) == true;
 
         // If remote storage has the damaged records, nothing is lost: only the local log start moves past them.
         var isInRemoteStorage = await context
@@ -257,7 +257,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
         if (decision.Obstacle is not null)
             return decision.Obstacle;
         if (!isRemoteContentKnown && !context.IsLossAccepted)
-            return $"remote storage may have the records, but its metadata are not available. {context.HowToAcceptLoss}";
+            return $"remote storage may have the records, but it or its metadata cannot be read. {context.HowToAcceptLoss}";
         if (!mayGiveUpRecords)
             return "an earlier segment must be repaired first";
         return null;

@@ -8,8 +8,10 @@ namespace Ottla.Log.State;
 /// </remarks>
 public interface IRemoteCopies
 {
-    /// <summary>False until the metadata of remote storage were read. Until then, no record counts as copied.</summary>
-    bool IsLoaded(PartitionLog log);
+    /// <summary>
+    /// Whether <see cref="CopiedEnd"/> counts every copy. Until then, it may be lower than what remote storage has.
+    /// </summary>
+    bool AreKnown(PartitionLog log);
 
     /// <summary>
     /// The first offset at or after <paramref name="from"/> whose record in this log has no committed copy.

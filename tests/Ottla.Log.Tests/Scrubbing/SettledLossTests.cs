@@ -173,7 +173,7 @@ public sealed class SettledLossTests
 
     private sealed class CopiedUpTo(long end) : IRemoteCopies
     {
-        public bool IsLoaded(PartitionLog log) => true;
+        public bool AreKnown(PartitionLog log) => true;
 
         public Offset CopiedEnd(PartitionLog log, Offset from) => Offset.Max(from, new(end));
     }
