@@ -50,7 +50,7 @@ public interface IKafkaProducer<TKey, TValue> : IAsyncDisposable
     /// <remarks>It also waits for sends that are not queued yet, but not for sends that begin after it.</remarks>
     /// <exception cref="BrokerException">
     /// An earlier enqueued record has failed. Either it is this caller's, or no flush had reported it before this one
-    /// began.
+    /// began. Tasks that were started from the same execution context can count as one caller.
     /// </exception>
     Task FlushAsync(CancellationToken cancellationToken = default);
 

@@ -26,6 +26,8 @@ internal sealed class SharedProducerApplication(Simulation simulation, ClientMac
     /// <summary>Only a fault of Produce excuses a wait.</summary>
     private static readonly ApiKey[] _faultyApis = [ApiKey.Produce, ApiKey.InitProducerId, ApiKey.Metadata];
 
+    /// <summary>Gives each flusher its own execution context, as each web request has.</summary>
+    private readonly AsyncLocal<object> _flusher = new();
     private readonly List<string> _quietValues = [];
     private readonly List<Task> _quietSends = [];
     private int _refusedCount;
@@ -99,7 +101,8 @@ internal sealed class SharedProducerApplication(Simulation simulation, ClientMac
 
     private async Task FlushRepeatedly(IKafkaProducer<string, string> producer, Task end)
     {
-        // This record lets the producer recognize the caller, so that it is not told of failures a second time.
+        // With a context and a record of its own, the caller is recognized, and is not told of failures a second time.
+        _flusher.Value = new object();
         await producer.EnqueueAsync(Bulk, "key", "flusher");
         await Repeat(() => Flush(producer, hasLostOwnRecord: false), pauseMsMax: 3_000, end);
     }
