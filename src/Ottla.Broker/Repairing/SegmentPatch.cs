@@ -257,7 +257,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
         if (decision.Obstacle is not null)
             return decision.Obstacle;
         if (!isRemoteContentKnown && !context.IsLossAccepted)
-            return $"remote storage may have the records, but it or its metadata cannot be read. {context.HowToAcceptLoss}";
+            return $"remote storage may have the records, but the store or its metadata is unavailable. {context.HowToAcceptLoss}";
         if (!mayGiveUpRecords)
             return "an earlier segment must be repaired first";
         return null;

@@ -9,7 +9,7 @@ namespace Ottla.Log.State;
 public interface IRemoteCopies
 {
     /// <summary>
-    /// Whether <see cref="CopiedEnd"/> counts every copy. Until then, it may be lower than what remote storage has.
+    /// Whether <see cref="CopiedEnd"/> counts every copy. If not, remote storage may have later records too.
     /// </summary>
     bool AreKnown(PartitionLog log);
 
