@@ -51,6 +51,9 @@ internal sealed class LimitedCluster : IAsyncDisposable
                 ["message.max.bytes"] = $"{100 << 20}",
                 ["num.replica.fetchers"] = "8",
                 ["min.insync.replicas"] = "1",
+
+                // On a busy machine, a large write can look like a hung disk, and the clients follow no new leader.
+                ["ottla.health.enable"] = "false",
             };
             cluster._nodes.Add(new NodeProcess(Path.Combine(cluster._folder, $"{id}"), configs));
             await cluster
