@@ -6,4 +6,11 @@ namespace Ottla.Log;
 /// </param>
 /// <param name="BytesRecovered">The size of those segments.</param>
 /// <param name="BytesCut">The bytes that were truncated, from the first invalid batch on.</param>
-internal readonly record struct LogRecovery(int SegmentsRecovered, long BytesRecovered, long BytesCut);
+internal readonly record struct LogRecovery(int SegmentsRecovered, long BytesRecovered, long BytesCut)
+{
+    /// <summary>
+    /// Whether a crash came after the log had deleted all its segments in order to restart empty. The checkpoints then
+    /// still count the deleted records as flushed.
+    /// </summary>
+    public bool WasRestartInterrupted { get; init; }
+}

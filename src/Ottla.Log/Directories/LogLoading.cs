@@ -454,7 +454,8 @@ internal sealed class LogLoading(
 
         // The checkpoint of a directory that was restored from an old copy does not show how far the log had got.
         var formerHighWatermark = directory.IsRestoredFromOldCopy ? LostEnd.Unknown : checkpointedHighWatermark;
-        var evidence = new EndEvidence(formerHighWatermark, new Offset(opened.Checkpointed.FlushedEnd));
+        var flushedEnd = log.Recovery.WasRestartInterrupted ? Offset.Zero : new(opened.Checkpointed.FlushedEnd);
+        var evidence = new EndEvidence(formerHighWatermark, flushedEnd);
         var hostedLog = replays.Host(opened.Place, ClampHighWatermark(checkpointedHighWatermark, log), evidence);
         hostedLog.PublishedStart = opened.PublishedStart;
         directories.Logs.Register(hostedLog);

@@ -49,6 +49,9 @@ internal sealed class DirectoryContents
     /// </summary>
     public bool HasSegmentList { get; private set; }
 
+    /// <summary>Whether there was a `.log` file that the log had renamed for deletion.</summary>
+    public bool HadDeletedSegment { get; private set; }
+
     public static DirectoryContents ListAndCleanUp(LogContext context, string directory)
     {
         var contents = new DirectoryContents();
@@ -119,9 +122,15 @@ internal sealed class DirectoryContents
         else if (SegmentLengthMarker.TryParse(entry.Name, out var markerOffset, out var bytes))
             _segments[markerOffset] = _segments.GetValueOrDefault(markerOffset) with { LengthMarkerBytes = bytes };
         else if (IsLeftover(entry.Name))
-            context.Files.DeleteFile(Path.Combine(directory, entry.Name));
+            DeleteLeftover(context, directory, entry.Name);
         else if (SegmentFiles.TryParse(entry.Name, out var offset, out var suffix))
             AddSegmentFile(directory, entry, offset, suffix);
+    }
+
+    private void DeleteLeftover(LogContext context, string directory, string fileName)
+    {
+        HadDeletedSegment |= fileName.EndsWith(SegmentFiles.Log + SegmentFiles.Deleted, StringComparison.Ordinal);
+        context.Files.DeleteFile(Path.Combine(directory, fileName));
     }
 
     /// <summary>

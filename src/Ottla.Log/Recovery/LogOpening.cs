@@ -94,7 +94,7 @@ internal static class LogOpening
             return LoadSegments(log, contents, checkpointed, inventory);
 
         StartEmptyAt(log, checkpointed.LogStart);
-        return default;
+        return new() { WasRestartInterrupted = contents.HadDeletedSegment && !checkpointed.WasCleanShutdown };
     }
 
     /// <summary>A killed process may have left the topic id and the directory entries unflushed.</summary>

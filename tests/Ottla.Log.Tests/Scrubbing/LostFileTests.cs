@@ -150,6 +150,35 @@ public sealed class LostFileTests
     }
 
     [Fact]
+    public void A_crash_at_any_step_of_a_restart_at_a_later_offset_is_not_reported_as_damage()
+    {
+        var isInterrupted = true;
+        for (var callsBeforeCrash = 0; isInterrupted; callsBeforeCrash++)
+        {
+            var replica = new DamageFixture();
+            var callsLeft = callsBeforeCrash;
+            replica.Node.Before = _ => ObjectDisposedException.ThrowIf(callsLeft-- <= 0, replica);
+            isInterrupted = Record.Exception(() => replica.Log.TruncateFullyAndStartAt(new(100))) is not null;
+            replica.Node.Before = null;
+            replica.Disk.TryFlushVolume("/");
+
+            replica.Restart(isClean: false);
+
+            Assert.Empty(replica.Directories.DamageMonitor.RecentEvents);
+            Assert.Equal(replica.Log.LogEndOffset.Value < 20, replica.Hosted.LostEnd is not null);
+            replica.AssertStaysHealthy();
+        }
+    }
+
+    [Fact]
+    public void The_loss_of_all_segments_is_reported_as_damage()
+    {
+        _replica.Restart(isClean: false, () => Array.ForEach([0L, 5L, 10L, 15L], _replica.DeleteSegment));
+        var found = Assert.Single(_replica.Directories.DamageMonitor.RecentEvents);
+        Assert.Contains("offsets 0 to 19 are missing at the end of its log", found.Summary);
+    }
+
+    [Fact]
     public void A_log_without_any_evidence_of_its_start_lacks_all_earlier_offsets()
     {
         const long start = 5_000_000_000;
