@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using System.Security.Cryptography;
+using System.Text;
 
 namespace Ottla.Docs.Compose;
 
@@ -110,7 +112,7 @@ internal sealed class ImageContainers(string image, string composeFolder) : Cont
             Add("--env", $"{name}={value}");
         if (service.User is { } user)
             Add("--user", user);
-        foreach (var volume in service.Volumes)
+        foreach (var volume in WithAnonymousVolume(container, service.Volumes))
             Add("--volume", Mount(container, volume));
         Add(container, "--");
         foreach (var word in command)
@@ -125,6 +127,16 @@ internal sealed class ImageContainers(string image, string composeFolder) : Cont
         foreach (var container in _made.Values)
             Say("rm", container);
         Directory.Delete(_volumes, recursive: true);
+    }
+
+    /// <summary>Adds the image's own volume at a path like Docker's and Podman's, which buildah's is not.</summary>
+    private static IEnumerable<string> WithAnonymousVolume(string container, IReadOnlyList<string> volumes)
+    {
+        const string Place = "/var/lib/kafka/data";
+        if (volumes.Any(volume => volume.Split(':')[1] == Place))
+            return volumes;
+        var name = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(container)));
+        return volumes.Append($"{name}/_data:{Place}");
     }
 
     private string Mount(string container, string volume)
