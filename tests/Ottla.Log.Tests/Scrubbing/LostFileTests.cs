@@ -158,7 +158,9 @@ public sealed class LostFileTests
             var replica = new DamageFixture();
             var callsLeft = callsBeforeCrash;
             replica.Node.Before = _ => ObjectDisposedException.ThrowIf(callsLeft-- <= 0, replica);
-            isInterrupted = Record.Exception(() => replica.Log.TruncateFullyAndStartAt(new(100))) is not null;
+            var crash = Record.Exception(() => replica.Log.TruncateFullyAndStartAt(new(100)));
+            isInterrupted = crash is ObjectDisposedException;
+            Assert.True(isInterrupted || crash is null, $"{crash}");
             replica.Node.Before = null;
             replica.Disk.TryFlushVolume("/");
 
