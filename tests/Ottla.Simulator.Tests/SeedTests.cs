@@ -117,6 +117,13 @@ public sealed class SeedTests
     }
 
     [Fact, Long]
+    public async Task A_replica_copies_a_gap_that_its_leader_has_compacted()
+    {
+        var run = await SimulatorProgram.Run("--seeds", "483835828", "--nodes", "5", "--recovery");
+        Assert.True(run.ExitCode == 0, run.Output);
+    }
+
+    [Fact, Long]
     public async Task A_segment_that_all_replicas_have_lost_is_read_from_remote_storage()
     {
         var run = await SimulatorProgram.Run("--seeds", "419782651", "--nodes", "5", "--recovery");

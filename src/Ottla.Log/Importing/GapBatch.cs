@@ -12,7 +12,8 @@ public static class GapBatch
 {
     /// <summary>Creates a gap batch for a range of offsets.</summary>
     /// <param name="to">Exclusive.</param>
-    public static byte[] Create(long from, long to, LeaderEpoch epoch) => Create(from, to, epoch, LeaderEpoch.None);
+    public static byte[] Create(long from, long to, LeaderEpoch epoch) =>
+        Create(from, to, epoch, LeaderEpoch.None, GapHeader.BaseTimestamp);
 
     /// <summary>
     /// Cuts another replica's gap batch down to an offset range. Returns null if it is not a gap batch, or is entirely
@@ -27,15 +28,17 @@ public static class GapBatch
         var first = Math.Max(from, header.BaseOffset.Value);
         var next = Math.Min(to, header.NextOffset.Value);
         var fits = first == header.BaseOffset.Value && next == header.NextOffset.Value;
-        if (!GapHeader.Matches(header) || fits || first >= next)
+        if (!GapHeader.MatchesEvenIfCompacted(header) || fits || first >= next)
             return null;
 
-        return Create(first, next, header.PartitionLeaderEpoch, ImportBatches.SourceEpochOf(header));
+        // The base timestamp shows whether the donor has compacted these offsets.
+        var sourceEpoch = ImportBatches.SourceEpochOf(header);
+        return Create(first, next, header.PartitionLeaderEpoch, sourceEpoch, header.BaseTimestamp);
     }
 
-    private static byte[] Create(long from, long to, LeaderEpoch epoch, LeaderEpoch sourceEpoch)
+    private static byte[] Create(long from, long to, LeaderEpoch epoch, LeaderEpoch sourceEpoch, long baseTimestamp)
     {
-        var batch = ImportBatches.CreateGapBatch(checked((int)(to - from)), sourceEpoch);
+        var batch = ImportBatches.CreateEmptyBatch(checked((int)(to - from)), baseTimestamp, sourceEpoch);
         BatchHeader.SetBaseOffset(batch, new(from));
         BatchHeader.SetPartitionLeaderEpoch(batch, epoch);
         return batch;

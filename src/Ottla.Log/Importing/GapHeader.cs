@@ -12,4 +12,10 @@ internal static class GapHeader
     public const long BaseTimestamp = 0;
 
     public static bool Matches(in BatchHeader header) => header is { RecordCount: 0, BaseTimestamp: BaseTimestamp };
+
+    /// <summary>
+    /// Also recognizes a gap batch that compaction has kept, and has rewritten like a batch that it has emptied.
+    /// </summary>
+    public static bool MatchesEvenIfCompacted(in BatchHeader header) =>
+        Matches(header) || header is { RecordCount: 0, MaxTimestamp: BatchHeader.NoTimestamp, HasProducerId: false };
 }

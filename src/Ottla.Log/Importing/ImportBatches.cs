@@ -63,7 +63,7 @@ public static class ImportBatches
         return batch;
     }
 
-    private static byte[] CreateEmptyBatch(int offsetCount, long baseTimestamp, LeaderEpoch sourceEpoch)
+    internal static byte[] CreateEmptyBatch(int offsetCount, long baseTimestamp, LeaderEpoch sourceEpoch)
     {
         Invariant.That(offsetCount > 0);
         var batch = new byte[BatchHeader.Size];

@@ -1,3 +1,4 @@
+using Ottla.Log.Importing;
 using Ottla.Log.Recovery;
 using Ottla.Log.Scrubbing;
 using Ottla.Log.Tests.Directories;
@@ -50,6 +51,20 @@ public sealed class RecopyTests
         Assert.Equal(RepairOutcome.Repaired, Recopy(replica));
         Assert.True(replica.Log.SegmentCount > 4);
         AssertEqualsDonor(replica);
+    }
+
+    [Fact]
+    public void A_gap_that_the_donor_has_compacted_is_cut_at_the_local_segment_boundaries()
+    {
+        var replica = Damaged();
+        Assert.True(BatchHeader.TryRead(GapBatch.Create(10, 17, new(0)), out var gap));
+        var compactedGap = new DonorRecords(BatchBuilder.EmptyBatch(gap), new(20), SharesHistory: true);
+        using var copy = new SegmentRefetch(replica.Hosted, replica.Log.State, replica.Log.State.Segments[2]);
+        Assert.True(copy.AppendFromDonor(replica.RecordsFrom(0) with { HighWatermark = new(10) }));
+
+        Assert.True(copy.AppendFromDonor(compactedGap));
+
+        Assert.Equal(15, copy.NextOffset);
     }
 
     [Fact]
