@@ -89,6 +89,10 @@ public sealed class TieredPartition : IRemoteCopies
     /// <summary>Returns cached records, or starts to load them. It never waits and never fails.</summary>
     public RemoteSlice Read(PartitionLog log, in RemoteRequest request) => _reader.Read(log, request);
 
+    /// <inheritdoc cref="RemoteDonor"/>
+    public Task<RemoteDonorReply> FetchForRepair(PartitionLog log, Offset from) =>
+        new RemoteDonor(_context, Key, _reader).Fetch(log, from);
+
     /// <summary>
     /// Finds the first record in either tier whose timestamp is at least the given one. For a null timestamp, it finds
     /// the record with the largest timestamp.

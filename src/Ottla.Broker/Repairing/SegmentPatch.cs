@@ -19,8 +19,8 @@ namespace Ottla.Broker.Repairing;
 /// <list type="number">
 /// <item>Fetch each piece of a damaged range from the first donor that has it.</item>
 /// <item>
-/// If no donor has a piece, give its records up if that is allowed. Otherwise end the attempt with an obstacle, which
-/// is the reason to show to the operator.
+/// If no donor has a piece, take it from remote storage, or give its records up if that is allowed. Otherwise end the
+/// attempt with an obstacle, which is the reason to show to the operator.
 /// </item>
 /// <item>Install the patch if it is proven. Otherwise discard it, and start over with another donor.</item>
 /// </list>
@@ -36,7 +36,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
 
     /// <summary>Moves the log start offset past damaged records.</summary>
     private readonly LogStartOffsetRepair _logStartRepair = new(context.Hosted, context.Log.State);
-    private readonly SortedSet<int> _usedDonors = [];
+    private readonly SortedSet<string> _usedSources = new(StringComparer.Ordinal);
 
     /// <summary>
     /// Writes the repaired copy of the segment. It holds the progress between attempts, and is null if there is none.
@@ -92,7 +92,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
             return;
 
         _repair = null;
-        _usedDonors.Clear();
+        _usedSources.Clear();
         await context.DiskLoop.Call(repair.Dispose).ConfigureAwait(false);
     }
 
@@ -121,9 +121,9 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
         {
             if (donors.HaveAllFailed)
             {
-                var givingUp = await TryGiveUpRecords(repair, donors.Failures, mayGiveUpRecords).ConfigureAwait(false);
-                if (givingUp.EndsAttempt)
-                    return givingUp;
+                var step = await FillWithoutDonor(repair, donors.Failures, mayGiveUpRecords).ConfigureAwait(false);
+                if (step.EndsAttempt)
+                    return step;
                 donors.StartOver();
                 continue;
             }
@@ -144,7 +144,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
                 continue;
             }
 
-            _usedDonors.Add(broker);
+            _usedSources.Add($"broker {broker}");
             donors.StartOverWith(broker);
             if (context.IsTimeSliceOver && repair.PendingCopy is not null)
                 return StepResult.NewAttemptAtOnce;
@@ -172,7 +172,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
         if (!await CheckSpaceOrRelease(repair, additionalBytes: 0).ConfigureAwait(false))
             return new RepairResult(Obstacle: RepairContext.NoSpaceMessage);
 
-        var sources = string.Join(" and ", _usedDonors.Select(broker => $"broker {broker}"));
+        var sources = string.Join(" and ", _usedSources);
         var outcome = await context.DiskLoop.Call(() => repair.Finish(sources, context.Cleaner)).ConfigureAwait(false);
         await Release().ConfigureAwait(false);
         if (outcome != RepairOutcome.Unproven)
@@ -195,30 +195,72 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
         return false;
     }
 
-    /// <summary>
-    /// Handles an offset that no replica has supplied. It first makes sure that the records are lost: remote storage
-    /// lacks them, all donors confirm the loss, and a second read of corrupt bytes fails too. Then it moves the log
-    /// start past them, or leaves a gap. The attempt proceeds only after a gap.
-    /// </summary>
-    private async Task<StepResult> TryGiveUpRecords(
+    /// <summary>Handles an offset that no replica has supplied. It is given up only if remote storage lacks it.</summary>
+    private async Task<StepResult> FillWithoutDonor(
         SegmentRepair repair,
         List<DonorReply> replies,
         bool mayGiveUpRecords
     )
     {
         var log = context.Log;
-        var copy = repair.PendingCopy!;
-        var isRemoteContentKnown = !log.Settings.IsTiered || log.State.RemoteCopies?.AreKnown(log) == true;
+        if (!log.Settings.IsTiered)
+            return await TryGiveUpRecords(repair, replies, mayGiveUpRecords, remoteDoubt: null).ConfigureAwait(false);
 
-        // If remote storage has the damaged records, nothing is lost: only the local log start moves past them.
+        // This is read first, so that it also holds for the following steps.
+        var areCopiesKnown = log.State.RemoteCopies?.AreKnown(log) == true;
+
+        // If remote storage has the whole segment, only the local log start moves past it.
         var isInRemoteStorage = await context
             .DiskLoop.Call(() => _logStartRepair.TryLeaveToRemoteStorage(segment))
             .ConfigureAwait(false);
         if (isInRemoteStorage)
             return StepResult.NewAttemptAtOnce;
 
+        var doubt = "remote storage may have the records, but the store or its metadata is unavailable";
+        if (areCopiesKnown)
+        {
+            var offset = new Offset(repair.PendingCopy!.NextOffset);
+            var reply = await context.Partition.Remote!.FetchForRepair(log, offset).ConfigureAwait(false);
+            if (
+                reply.Records is { } records
+                && await AppendRemoteCopy(repair, records).ConfigureAwait(false) is { } step
+            )
+                return step;
+            doubt = reply.IsUnavailable ? $"remote storage has offset {offset}, but does not return it" : null;
+        }
+
+        return await TryGiveUpRecords(repair, replies, mayGiveUpRecords, doubt).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns null if the patch cannot use the records.</summary>
+    private async Task<StepResult?> AppendRemoteCopy(SegmentRepair repair, DonorRecords records)
+    {
+        if (!await CheckSpaceOrRelease(repair, records.Bytes.Length).ConfigureAwait(false))
+            return StepResult.Blocked(RepairContext.NoSpaceMessage);
+        if (!await context.DiskLoop.Call(() => repair.AppendFromDonor(records)).ConfigureAwait(false))
+            return null;
+
+        _usedSources.Add("remote storage");
+        var pauses = context.IsTimeSliceOver && repair.PendingCopy is not null;
+        return pauses ? StepResult.NewAttemptAtOnce : StepResult.Proceed;
+    }
+
+    /// <summary>
+    /// First makes sure that the records are lost: all donors confirm the loss, and a second read of corrupt bytes
+    /// fails too. Then it moves the log start past them, or leaves a gap. The attempt proceeds only after a gap.
+    /// </summary>
+    /// <param name="remoteDoubt">Why remote storage may still have the records, or null if it lacks them.</param>
+    private async Task<StepResult> TryGiveUpRecords(
+        SegmentRepair repair,
+        List<DonorReply> replies,
+        bool mayGiveUpRecords,
+        string? remoteDoubt
+    )
+    {
+        var log = context.Log;
+        var copy = repair.PendingCopy!;
         var decision = await _lossVerifier.Decide(copy.Range, copy.NextOffset, replies).ConfigureAwait(false);
-        if (FindObstacleToGivingUp(decision, isRemoteContentKnown, mayGiveUpRecords) is { } obstacle)
+        if (FindObstacleToGivingUp(decision, remoteDoubt, mayGiveUpRecords) is { } obstacle)
             return StepResult.Blocked(obstacle);
 
         if (copy.Range.Kind == DamageKind.Corrupt)
@@ -232,7 +274,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
         // That would also delete their remote copies, so the contents of remote storage must be known.
         var isCommittedPrefix =
             copy.NextOffset == log.LogStartOffset.Value && decision.MissingUpTo <= context.Hosted.HighWatermark.Value;
-        if (isCommittedPrefix && isRemoteContentKnown)
+        if (isCommittedPrefix && remoteDoubt is null)
         {
             await MoveLogStartPastLoss(copy.NextOffset, decision).ConfigureAwait(false);
 
@@ -252,12 +294,13 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
     }
 
     /// <summary>Returns why the records may not be given up yet, or null if they may.</summary>
-    private string? FindObstacleToGivingUp(LossDecision decision, bool isRemoteContentKnown, bool mayGiveUpRecords)
+    private string? FindObstacleToGivingUp(LossDecision decision, string? remoteDoubt, bool mayGiveUpRecords)
     {
+        var awaitsStore = remoteDoubt is not null && !context.IsLossAccepted;
         if (decision.Obstacle is not null)
-            return decision.Obstacle;
-        if (!isRemoteContentKnown && !context.IsLossAccepted)
-            return $"remote storage may have the records, but the store or its metadata is unavailable. {context.HowToAcceptLoss}";
+            return awaitsStore ? $"{remoteDoubt}. Besides, {decision.Obstacle}" : decision.Obstacle;
+        if (awaitsStore)
+            return $"{remoteDoubt}. {context.HowToAcceptLoss}";
         if (!mayGiveUpRecords)
             return "an earlier segment must be repaired first";
         return null;

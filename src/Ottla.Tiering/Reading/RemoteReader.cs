@@ -25,8 +25,11 @@ public readonly record struct RemoteRequest(
     bool IsCommitted
 )
 {
-    /// <summary>An offset lookup: no read-ahead and no quota.</summary>
+    /// <summary>An offset lookup or a repair: no read-ahead and no quota.</summary>
     internal bool IsLookup { get; init; }
+
+    /// <summary>A repair also reads the copies of offsets that are still in the local log.</summary>
+    internal bool IncludesLocalOffsets { get; init; }
 }
 
 /// <summary>What a remote read found.</summary>
@@ -87,6 +90,9 @@ internal sealed class RemoteReader
     /// </summary>
     private const int OpenSegmentsMax = 64;
 
+    /// <summary>A failed load does not wake the readers, so a read that waits is retried after this time.</summary>
+    private static readonly TimeSpan _retryPause = TimeSpan.FromMilliseconds(300);
+
     private readonly ReadContext _context;
     private readonly PartitionKey _key;
     private readonly TopicPartition _name;
@@ -117,7 +123,7 @@ internal sealed class RemoteReader
     /// Completes when the next load finishes. Get it before reading, so that a load that finishes in between is not
     /// missed.
     /// </summary>
-    public Task NextLoadCompleted
+    private Task NextLoadCompleted
     {
         get
         {
@@ -140,6 +146,24 @@ internal sealed class RemoteReader
         return hasPassedGap ? slice with { Outcome = ReadOutcome.Gap } : slice;
     }
 
+    /// <summary>Like <see cref="Read"/>, but returns a slice that has nothing yet only once a retry is due.</summary>
+    public async ValueTask<RemoteSlice> ReadOrAwaitLoad(
+        PartitionLog log,
+        RemoteRequest request,
+        CancellationToken cancellation
+    )
+    {
+        var nextLoad = NextLoadCompleted;
+        var slice = Read(log, request);
+        if (slice is { Records: null, Outcome: ReadOutcome.NothingYet })
+        {
+            var retry = Task.Delay(_retryPause, _context.Host.Time, cancellation);
+            await Task.WhenAny(nextLoad, retry).ConfigureAwait(false);
+        }
+
+        return slice;
+    }
+
     private RemoteSlice ReadPastGaps(PartitionLog log, in RemoteRequest request)
     {
         var from = request.From.Value;
@@ -151,7 +175,7 @@ internal sealed class RemoteReader
             return NothingYet(from);
 
         // The loop repeats only to skip a gap.
-        while (from < log.LocalLogStartOffset.Value && from < request.UpTo.Value)
+        while ((request.IncludesLocalOffsets || from < log.LocalLogStartOffset.Value) && from < request.UpTo.Value)
         {
             if (segments.Find(from, epochHistory) is not { } part)
                 return StartMetadataRefresh(log, from);

@@ -18,9 +18,6 @@ namespace Ottla.Tiering.Reading;
 /// </remarks>
 internal sealed class RemoteTimeLookup(ReadContext context, PartitionKey key, RemoteReader reader)
 {
-    /// <summary>A failed load does not wake the readers, so a lookup retries after this time.</summary>
-    private static readonly TimeSpan _retryPause = TimeSpan.FromMilliseconds(300);
-
     /// <summary>The first record whose timestamp is at least the given one.</summary>
     public async Task<TimestampedOffset?> FirstAtOrAfter(
         PartitionLog log,
@@ -218,8 +215,6 @@ internal sealed class RemoteTimeLookup(ReadContext context, PartitionKey key, Re
             from = Math.Max(from, log.LogStartOffset.Value);
             if (from >= part.End)
                 return null;
-            // Get the task before the read, so that a load that completes in between is not missed.
-            var nextLoad = reader.NextLoadCompleted;
             var request = new RemoteRequest(
                 From: new Offset(from),
                 MaxBytes: int.MaxValue,
@@ -230,7 +225,7 @@ internal sealed class RemoteTimeLookup(ReadContext context, PartitionKey key, Re
             {
                 IsLookup = true,
             };
-            var slice = reader.Read(log, request);
+            var slice = await reader.ReadOrAwaitLoad(log, request, cancellation).ConfigureAwait(false);
             if (slice.Records is { } records)
             {
                 if (await SearchAndRelease(log, records, search, cancellation).ConfigureAwait(false) is { } found)
@@ -239,11 +234,6 @@ internal sealed class RemoteTimeLookup(ReadContext context, PartitionKey key, Re
             else if (slice.Outcome == ReadOutcome.End)
             {
                 return null;
-            }
-            else if (slice.Outcome == ReadOutcome.NothingYet)
-            {
-                await Task.WhenAny(nextLoad, Task.Delay(_retryPause, context.Host.Time, cancellation))
-                    .ConfigureAwait(false);
             }
 
             cancellation.ThrowIfCancellationRequested();
