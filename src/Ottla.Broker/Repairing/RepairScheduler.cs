@@ -76,7 +76,7 @@ internal sealed partial class RepairScheduler(
                     continue;
 
                 var failure = FailureOf(partition);
-                var isBlocked = failure?.Count >= FailuresUntilBlocked;
+                var isBlocked = failure is { Count: >= FailuresUntilBlocked, HasResumed: false };
                 var obstacle = isBlocked ? failure!.Obstacle : null;
                 foreach (var fault in repair.FaultsOf(partition, obstacle))
                     yield return new UnrepairedDamageReport(partition.Name, fault, isBlocked);
@@ -248,9 +248,21 @@ internal sealed partial class RepairScheduler(
             return false;
         }
 
-        lock (_lock)
-            _failures.Remove(partition);
+        RecordProgress(partition, isPaused: result.CanContinueAtOnce);
         return result.CanContinueAtOnce;
+    }
+
+    /// <summary>
+    /// A pause keeps the count of failures. Otherwise, a copy that takes several attempts and always fails in the last
+    /// one would never be reported.
+    /// </summary>
+    private void RecordProgress(Partition partition, bool isPaused)
+    {
+        lock (_lock)
+        {
+            if (_failures.Remove(partition, out var failure) && isPaused)
+                _failures[partition] = failure with { HasResumed = true };
+        }
     }
 
     private void RecordFailure(Partition partition, string obstacle, long startedMs, LeaderEpoch epoch)
@@ -297,5 +309,9 @@ internal sealed partial class RepairScheduler(
     /// <summary>The consecutive failed attempts of one partition, with the obstacle of the latest.</summary>
     /// <param name="NotBeforeMs">When the backoff ends.</param>
     /// <param name="Epoch">The leader epoch of the latest attempt. A new leader epoch ends the backoff early.</param>
-    private sealed record Failure(string Obstacle, int Count, long NotBeforeMs, LeaderEpoch Epoch);
+    private sealed record Failure(string Obstacle, int Count, long NotBeforeMs, LeaderEpoch Epoch)
+    {
+        /// <summary>Whether the repair has made progress since, and has only paused.</summary>
+        public bool HasResumed { get; init; }
+    }
 }

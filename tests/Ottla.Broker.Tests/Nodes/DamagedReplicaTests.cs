@@ -220,11 +220,37 @@ public sealed class DamagedReplicaTests
     {
         await using var cluster = await Start(scrubIntervalMs: 1);
         using var client = await cluster.Connect(2);
+        var topic = await FillDifferingCompactedReplicas(cluster);
+        CorruptThirdSegment(cluster);
+        await TestWait.Until(() => cluster.Metrics(2), metrics => metrics["ottla_log_damage_repaired_total"] > 0);
+        Assert.Equal(1, Assert.Single(Batch.Read((await client.Fetch(topic, 1)).Records)).Offset);
+        Assert.Contains("broker 3 lacks 1 record(s) that are intact here", cluster.Warnings());
+    }
+
+    [Fact, Long]
+    public async Task A_copy_of_a_compacted_log_that_keeps_running_out_of_space_is_reported()
+    {
+        await using var cluster = await Start(scrubIntervalMs: 1);
+        await FillDifferingCompactedReplicas(cluster, "a", "b", "c");
+        var disk = cluster.DiskOf(2);
+        const int EnoughForOneSegment = 3_500_000;
+        disk.CapacityBytes = disk.UsedBytes + EnoughForOneSegment;
+
+        CorruptThirdSegment(cluster);
+
+        await TestWait.Until(() => cluster.Warnings().Contains("too little free space"));
+        disk.CapacityBytes += 10 * EnoughForOneSegment;
+        await TestWait.Until(() => cluster.Metrics(2), metrics => metrics["ottla_log_damaged_partitions"] == 0);
+    }
+
+    private static async Task<Topic> FillDifferingCompactedReplicas(TestCluster cluster, params string[] laterKeys)
+    {
+        using var client = await cluster.Connect(2);
         var topic = await client.CreateTopicOn("t", [2, 3]);
         await client.SetConfig(2, "t", "min.compaction.lag.ms", "3600000");
         await client.SetConfig(2, "t", "cleanup.policy", "compact");
         await client.SetConfig(2, "t", "segment.bytes", "1048576");
-        foreach (var key in (string[])["first", "only here", "hot", "hot", "hot"])
+        foreach (var key in (string[])["first", "only here", "hot", "hot", "hot", .. laterKeys])
         {
             var record = new TestRecord(Batch.TimestampMs, key, new string('x', 600_000));
             var batch = TestRecord.BuildBatch(new BatchOptions(), record);
@@ -243,11 +269,13 @@ public sealed class DamagedReplicaTests
         cluster.DiskOf(3).Replace("/data/recovery-point-offset-checkpoint", "0\n1\nt 0 4\n"u8);
         await cluster.Start(3);
         await TestWait.Until(() => client.FirstPartitionOf("t"), partition => partition.IsrNodes.Count == 2);
-        using (var file = cluster.DiskOf(2).Open($"/data/t-0/{2:D20}.log", OpenFor.Writing))
-            file.Write(1_000, "X"u8);
-        await TestWait.Until(() => cluster.Metrics(2), metrics => metrics["ottla_log_damage_repaired_total"] > 0);
-        Assert.Equal(1, Assert.Single(Batch.Read((await client.Fetch(topic, 1)).Records)).Offset);
-        Assert.Contains("broker 3 lacks 1 record(s) that are intact here", cluster.Warnings());
+        return topic;
+    }
+
+    private static void CorruptThirdSegment(TestCluster cluster)
+    {
+        using var file = cluster.DiskOf(2).Open($"/data/t-0/{2:D20}.log", OpenFor.Writing);
+        file.Write(1_000, "X"u8);
     }
 
     private static Task<TestCluster> Start(int scrubIntervalMs) =>
