@@ -90,8 +90,8 @@ public sealed class TieredPartition : IRemoteCopies
     public RemoteSlice Read(PartitionLog log, in RemoteRequest request) => _reader.Read(log, request);
 
     /// <inheritdoc cref="RemoteDonor"/>
-    public Task<RemoteDonorReply> FetchForRepair(PartitionLog log, Offset from) =>
-        new RemoteDonor(_context, Key, _reader).Fetch(log, from);
+    public Task<RemoteDonorReply> FetchForRepair(PartitionLog log, Offset from, int timeoutMs) =>
+        new RemoteDonor(_context, Key, _reader).Fetch(log, from, timeoutMs);
 
     /// <summary>
     /// Finds the first record in either tier whose timestamp is at least the given one. For a null timestamp, it finds

@@ -12,6 +12,12 @@ public sealed class PartialCopyTests
     private const int UploadedRecords = 21;
     private const int Records = 25;
 
+    private static readonly (string Name, string Value)[] _keepsLocalSegments =
+    [
+        ("local.retention.bytes", "-2"),
+        ("local.retention.ms", "-2"),
+    ];
+
     [Fact]
     public async Task The_only_replica_copies_the_batch_from_the_store()
     {
@@ -71,11 +77,42 @@ public sealed class PartialCopyTests
         await TestWait.Until(() => cluster.Log.Contains("no replica has offsets 3 to 3"));
     }
 
+    [Fact, Long]
+    public async Task A_batch_is_found_behind_a_remote_segment_that_ends_with_a_gap()
+    {
+        await using var cluster = await TieredCluster.Start(brokers: 2, ("log.cleaner.backoff.ms", "100"));
+        var topic = cluster.Topic;
+        await topic.Create([1], [.. _keepsLocalSegments, ("remote.storage.enable", "false")]);
+
+        // The first record of the second segment replaces the last one of the first segment.
+        const int SecondSegment = 7;
+        topic.KeyOf = number => [(byte)(number == SecondSegment ? number - 1 : number)];
+        await topic.Write(Records);
+        var log = await cluster.LogOf(1, Partition);
+        var uncompactedBytes = log.SizeInBytes;
+        (await topic.Alter(("cleanup.policy", "compact"))).ThrowIfFailed();
+        await TestWait.Until(() => log.SizeInBytes < uncompactedBytes);
+        topic.Committed.RemoveAt(SecondSegment - 1);
+        (await topic.Alter(("cleanup.policy", "delete"), ("remote.storage.enable", "true"))).ThrowIfFailed();
+        await MoveOnceUploaded(cluster, [2]);
+        await Corrupt(cluster, [2], offset: SecondSegment);
+
+        var report = await cluster.RunTool("scrub", status: 0, "--topics", Name);
+
+        Assert.Contains("were copied from remote storage", report);
+        await topic.AssertReadable();
+    }
+
     private static async Task UploadAndMoveTo(TieredCluster cluster, int[] brokers)
     {
+        await cluster.Topic.Create([1], _keepsLocalSegments);
+        await cluster.Topic.Write(Records);
+        await MoveOnceUploaded(cluster, brokers);
+    }
+
+    private static async Task MoveOnceUploaded(TieredCluster cluster, int[] brokers)
+    {
         var topic = cluster.Topic;
-        await topic.Create([1], ("local.retention.bytes", "-2"), ("local.retention.ms", "-2"));
-        await topic.Write(Records);
         await TestWait.Until(() => topic.OffsetAt(LatestTiered), last => last == UploadedRecords - 1);
         (await topic.Alter(("internal.segment.bytes", "100000"))).ThrowIfFailed();
 
@@ -100,7 +137,8 @@ public sealed class PartialCopyTests
             log.Flush();
             var segment = Assert.Single(log.State.Segments);
             using var file = File.OpenHandle(segment.Path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
-            var batchEnd = segment.Bytes / Records * (offset + 1);
+            var records = cluster.Topic.Committed;
+            var batchEnd = segment.Bytes / records.Count * records.Count(record => record.Offset <= offset);
             RandomAccess.Write(file, "?"u8, batchEnd - 2);
         }
     }

@@ -69,6 +69,9 @@ internal sealed class TieredTopic : IDisposable
 
     public int ValueBytes { get; init; } = 1_000;
 
+    /// <summary>Gives a record's key from its number. Without it, records have no key.</summary>
+    public Func<int, byte[]>? KeyOf { get; set; }
+
     public async Task Create(int[] replicas, params (string Name, string Value)[] configs)
     {
         var all = new Dictionary<string, string?>
@@ -210,6 +213,7 @@ internal sealed class TieredTopic : IDisposable
             var record = new ProducerRecord(Name)
             {
                 Partition = 0,
+                Key = KeyOf is null ? (ReadOnlyMemory<byte>?)null : KeyOf(_next),
                 Value = Encoding.UTF8.GetBytes(value),
                 TimestampMs = FirstMs + _next,
             };

@@ -31,6 +31,15 @@ namespace Ottla.Broker.Repairing;
 /// </remarks>
 internal sealed class SegmentPatch(RepairContext context, Segment segment)
 {
+    /// <summary>
+    /// The wait for remote storage is short, because it holds up other repairs. The next attempt finds what has been
+    /// loaded since.
+    /// </summary>
+    private const int StoreWaitMs = 2_000;
+
+    /// <summary>Once the loss is accepted, there is no next attempt.</summary>
+    private const int LastStoreWaitMs = 10_000;
+
     /// <summary>Decides whether records that no donor has supplied may be given up.</summary>
     private readonly RecordLossVerifier _lossVerifier = new(context);
 
@@ -204,7 +213,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
     {
         var log = context.Log;
         if (!log.Settings.IsTiered)
-            return await TryGiveUpRecords(repair, replies, mayGiveUpRecords, remoteDoubt: null).ConfigureAwait(false);
+            return await TryGiveUpRecords(repair, replies, mayGiveUpRecords, new StoreVerdict()).ConfigureAwait(false);
 
         // This is read first, so that it also holds for the following steps.
         var areCopiesKnown = log.State.RemoteCopies?.AreKnown(log) == true;
@@ -216,20 +225,26 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
         if (isInRemoteStorage)
             return StepResult.NewAttemptAtOnce;
 
-        var doubt = "remote storage may have the records, but the store or its metadata is unavailable";
+        var store = new StoreVerdict(
+            "remote storage may have the records, but the store or its metadata is unavailable"
+        );
         if (areCopiesKnown)
         {
             var offset = new Offset(repair.PendingCopy!.NextOffset);
-            var reply = await context.Partition.Remote!.FetchForRepair(log, offset).ConfigureAwait(false);
-            if (
-                reply.Records is { } records
-                && await AppendRemoteCopy(repair, records).ConfigureAwait(false) is { } step
-            )
-                return step;
-            doubt = reply.IsUnavailable ? $"remote storage has offset {offset}, but does not return it" : null;
+            var waitMs = context.IsLossAccepted ? LastStoreWaitMs : StoreWaitMs;
+            var reply = await context.Partition.Remote!.FetchForRepair(log, offset, waitMs).ConfigureAwait(false);
+            var step = reply.Records is { } records
+                ? await AppendRemoteCopy(repair, records).ConfigureAwait(false)
+                : null;
+            if (step is not null)
+                return step.Value;
+
+            store = reply.MissingUpTo is { } missingUpTo
+                ? new StoreVerdict(MissingUpTo: missingUpTo)
+                : new StoreVerdict($"remote storage has offset {offset}, but does not return it");
         }
 
-        return await TryGiveUpRecords(repair, replies, mayGiveUpRecords, doubt).ConfigureAwait(false);
+        return await TryGiveUpRecords(repair, replies, mayGiveUpRecords, store).ConfigureAwait(false);
     }
 
     /// <summary>Returns null if the patch cannot use the records.</summary>
@@ -249,18 +264,18 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
     /// First makes sure that the records are lost: all donors confirm the loss, and a second read of corrupt bytes
     /// fails too. Then it moves the log start past them, or leaves a gap. The attempt proceeds only after a gap.
     /// </summary>
-    /// <param name="remoteDoubt">Why remote storage may still have the records, or null if it lacks them.</param>
     private async Task<StepResult> TryGiveUpRecords(
         SegmentRepair repair,
         List<DonorReply> replies,
         bool mayGiveUpRecords,
-        string? remoteDoubt
+        StoreVerdict store
     )
     {
         var log = context.Log;
         var copy = repair.PendingCopy!;
         var decision = await _lossVerifier.Decide(copy.Range, copy.NextOffset, replies).ConfigureAwait(false);
-        if (FindObstacleToGivingUp(decision, remoteDoubt, mayGiveUpRecords) is { } obstacle)
+        decision = decision with { MissingUpTo = Math.Min(decision.MissingUpTo, store.MissingUpTo) };
+        if (FindObstacleToGivingUp(decision, store.Doubt, mayGiveUpRecords) is { } obstacle)
             return StepResult.Blocked(obstacle);
 
         if (copy.Range.Kind == DamageKind.Corrupt)
@@ -274,7 +289,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
         // That would also delete their remote copies, so the contents of remote storage must be known.
         var isCommittedPrefix =
             copy.NextOffset == log.LogStartOffset.Value && decision.MissingUpTo <= context.Hosted.HighWatermark.Value;
-        if (isCommittedPrefix && remoteDoubt is null)
+        if (isCommittedPrefix && store.Doubt is null)
         {
             await MoveLogStartPastLoss(copy.NextOffset, decision).ConfigureAwait(false);
 
@@ -334,6 +349,11 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
 
         return StepResult.Proceed;
     }
+
+    /// <summary>What is known about the remote copy of an offset that is about to be given up.</summary>
+    /// <param name="Doubt">Why remote storage may still have the offset, or null if it lacks it.</param>
+    /// <param name="MissingUpTo">The first later offset that it is known to have.</param>
+    private sealed record StoreVerdict(string? Doubt = null, long MissingUpTo = long.MaxValue);
 
     /// <summary>Whether the attempt proceeds after one of its steps, or ends with a result.</summary>
     private readonly record struct StepResult(RepairResult? AttemptResult)
