@@ -214,6 +214,6 @@ internal sealed class DonorSegmentFetcher(RepairContext context, SegmentRefetch 
     private RepairResult AbandonCopy(RepairResult result)
     {
         IsFinished = true;
-        return result;
+        return result with { StartsOver = true };
     }
 }

@@ -17,6 +17,9 @@ internal sealed record RepairResult(string? Obstacle = null, bool CanContinueAtO
 
     /// <summary>Work remains, and the next attempt follows without a backoff.</summary>
     public static RepairResult ContinueAtOnce { get; } = new(CanContinueAtOnce: true);
+
+    /// <summary>Whether the work of the earlier attempts was discarded, so that the repair starts over.</summary>
+    public bool StartsOver { get; init; }
 }
 
 /// <summary>

@@ -244,7 +244,7 @@ internal sealed partial class RepairScheduler(
 
         if (result.Obstacle is { } obstacle)
         {
-            RecordFailure(partition, obstacle, startedMs, epoch);
+            RecordFailure(partition, obstacle, result.StartsOver, startedMs, epoch);
             return false;
         }
 
@@ -253,19 +253,19 @@ internal sealed partial class RepairScheduler(
     }
 
     /// <summary>
-    /// A pause keeps the count of failures. Otherwise, a copy that takes several attempts and always fails in the last
-    /// one would never be reported.
+    /// If the repair has started over, a pause keeps the count of failures. Otherwise, a copy that takes several
+    /// attempts and always fails in the last one would never be reported.
     /// </summary>
     private void RecordProgress(Partition partition, bool isPaused)
     {
         lock (_lock)
         {
-            if (_failures.Remove(partition, out var failure) && isPaused)
+            if (_failures.Remove(partition, out var failure) && isPaused && failure.StartsOver)
                 _failures[partition] = failure with { HasResumed = true };
         }
     }
 
-    private void RecordFailure(Partition partition, string obstacle, long startedMs, LeaderEpoch epoch)
+    private void RecordFailure(Partition partition, string obstacle, bool startsOver, long startedMs, LeaderEpoch epoch)
     {
         var nowMs = host.Time.MonotonicMs();
         bool shouldLog;
@@ -275,7 +275,7 @@ internal sealed partial class RepairScheduler(
             var last = _failures.GetValueOrDefault(partition);
             var count = (last?.Count ?? 0) + 1;
             var backoffMs = BackoffMsAfter(count, attemptMs: nowMs - startedMs);
-            _failures[partition] = new Failure(obstacle, count, NotBeforeMs: nowMs + backoffMs, epoch);
+            _failures[partition] = new Failure(obstacle, count, NotBeforeMs: nowMs + backoffMs, epoch, startsOver);
 
             var becomesBlocked = count == FailuresUntilBlocked;
             var isBlockedForNewReason = count > FailuresUntilBlocked && obstacle != last!.Obstacle;
@@ -309,7 +309,7 @@ internal sealed partial class RepairScheduler(
     /// <summary>The consecutive failed attempts of one partition, with the obstacle of the latest.</summary>
     /// <param name="NotBeforeMs">When the backoff ends.</param>
     /// <param name="Epoch">The leader epoch of the latest attempt. A new leader epoch ends the backoff early.</param>
-    private sealed record Failure(string Obstacle, int Count, long NotBeforeMs, LeaderEpoch Epoch)
+    private sealed record Failure(string Obstacle, int Count, long NotBeforeMs, LeaderEpoch Epoch, bool StartsOver)
     {
         /// <summary>Whether the repair has made progress since, and has only paused.</summary>
         public bool HasResumed { get; init; }

@@ -204,7 +204,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
         return false;
     }
 
-    /// <summary>Handles an offset that no replica has supplied. It is given up only if remote storage lacks it.</summary>
+    /// <summary>Handles an offset that no replica has supplied. Remote storage is tried before giving it up.</summary>
     private async Task<StepResult> FillWithoutDonor(
         SegmentRepair repair,
         List<DonorReply> replies,
