@@ -66,7 +66,7 @@ internal sealed class DamagedSegmentRepair(
             if (fault is IOException diskFault && !repair.Context.Log.IsClosed)
                 partition.ReportStorageFailure(repair.Context.Log, diskFault, "repairing");
             // The obstacle explains to the operator why the repair is blocked.
-            result = new RepairResult(Obstacle: fault.Message.TrimEnd('.'));
+            result = new RepairResult(Obstacle: fault.Message.TrimEnd('.')) { StartsOver = true };
         }
 
         await RequestOtherLeaderIfDue(partition, repair).ConfigureAwait(false);

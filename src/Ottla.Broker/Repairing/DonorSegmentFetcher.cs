@@ -176,7 +176,7 @@ internal sealed class DonorSegmentFetcher(RepairContext context, SegmentRefetch 
         if (outcome == ReplyOutcome.CopyOutdated)
             return AbandonCopy(RepairResult.AttemptFinished);
         if (outcome == ReplyOutcome.NoSpace)
-            return AbandonCopy(new RepairResult(Obstacle: RepairContext.NoSpaceMessage));
+            return AbandonCopy(RepairResult.NoSpace);
 
         var blocked = new RepairResult(
             Obstacle: $"it copies the log again, but at offset {offset}, {reply.UnusableReason}"

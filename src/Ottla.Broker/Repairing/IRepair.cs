@@ -18,6 +18,13 @@ internal sealed record RepairResult(string? Obstacle = null, bool CanContinueAtO
     /// <summary>Work remains, and the next attempt follows without a backoff.</summary>
     public static RepairResult ContinueAtOnce { get; } = new(CanContinueAtOnce: true);
 
+    /// <summary>The disk cannot hold the copy, so the part that was written has been deleted.</summary>
+    public static RepairResult NoSpace { get; } =
+        new("the disk has too little free space for a copy. Delete topics or records, never files")
+        {
+            StartsOver = true,
+        };
+
     /// <summary>Whether the work of the earlier attempts was discarded, so that the repair starts over.</summary>
     public bool StartsOver { get; init; }
 }

@@ -14,9 +14,6 @@ namespace Ottla.Broker.Repairing;
 /// </remarks>
 internal sealed class RepairContext(Partition partition, HostedLog hosted, EventLoop disk)
 {
-    public const string NoSpaceMessage =
-        "the disk has too little free space for a copy. Delete topics or records, never files";
-
     /// <summary>
     /// A repair pauses after this time, so that a large repair does not hold up those of other
     /// partitions.

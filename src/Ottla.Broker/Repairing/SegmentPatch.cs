@@ -143,7 +143,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
             {
                 var hasSpace = await CheckSpaceOrRelease(repair, reply.Records.Length).ConfigureAwait(false);
                 if (!hasSpace)
-                    return StepResult.Blocked(RepairContext.NoSpaceMessage);
+                    return new StepResult(RepairResult.NoSpace);
             }
 
             var isAppended = await AppendToPatch(repair, reply, rangeEnd: copy.Range.To).ConfigureAwait(false);
@@ -179,7 +179,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
     private async Task<RepairResult> InstallPatch(SegmentRepair repair)
     {
         if (!await CheckSpaceOrRelease(repair, additionalBytes: 0).ConfigureAwait(false))
-            return new RepairResult(Obstacle: RepairContext.NoSpaceMessage);
+            return RepairResult.NoSpace;
 
         var sources = string.Join(" and ", _usedSources);
         var outcome = await context.DiskLoop.Call(() => repair.Finish(sources, context.Cleaner)).ConfigureAwait(false);
@@ -251,7 +251,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
     private async Task<StepResult?> AppendRemoteCopy(SegmentRepair repair, DonorRecords records)
     {
         if (!await CheckSpaceOrRelease(repair, records.Bytes.Length).ConfigureAwait(false))
-            return StepResult.Blocked(RepairContext.NoSpaceMessage);
+            return new StepResult(RepairResult.NoSpace);
         if (!await context.DiskLoop.Call(() => repair.AppendFromDonor(records)).ConfigureAwait(false))
             return null;
 

@@ -146,7 +146,7 @@ internal sealed class RemoteReader
         return hasPassedGap ? slice with { Outcome = ReadOutcome.Gap } : slice;
     }
 
-    /// <summary>Like <see cref="Read"/>, but returns a slice that has nothing yet only once a retry is due.</summary>
+    /// <summary>Like <see cref="Read"/>. If nothing is cached yet, it waits for the next load or retry.</summary>
     public async ValueTask<RemoteSlice> ReadOrAwaitLoad(
         PartitionLog log,
         RemoteRequest request,
