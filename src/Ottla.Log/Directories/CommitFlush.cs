@@ -18,6 +18,7 @@ public sealed class CommitFlush(LogPlace place, ICommitFlushListener listener)
 {
     private readonly Lock _waitLock = new();
     private bool _isActive;
+    private Action? _request;
 
     /// <summary>Shared by all who wait. They wait for the highest of their offsets.</summary>
     private TaskCompletionSource? _wait;
@@ -67,8 +68,10 @@ public sealed class CommitFlush(LogPlace place, ICommitFlushListener listener)
         var needsAnother = IsNeeded;
         listener.OnCommitFlushEnded();
         TakeWaitIfOver()?.SetResult();
+
+        // No flush counts during a truncation, so an immediate request would keep the disk busy for nothing.
         if (needsAnother)
-            Request();
+            Log.State.Durability.RunAfterTruncation(_request ??= Request);
     }
 
     private TaskCompletionSource? TakeWaitIfOver()

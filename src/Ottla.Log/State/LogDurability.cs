@@ -44,6 +44,7 @@ public sealed class LogDurability(long nowMs)
     private long _highestCheckpointedPoint;
     private long _lastFlushMs = nowMs;
     private int _truncationGeneration;
+    private Action? _afterTruncation;
     private volatile bool _hasFlushFailed;
 
     /// <summary>All offsets below this one are durable in their segments.</summary>
@@ -261,15 +262,34 @@ public sealed class LogDurability(long nowMs)
         }
     }
 
+    /// <summary>Runs an action that does not block: now, or when the truncation in progress ends.</summary>
+    public void RunAfterTruncation(Action action)
+    {
+        lock (_lock)
+        {
+            if (IsTruncating)
+            {
+                _afterTruncation += action;
+                return;
+            }
+        }
+
+        action();
+    }
+
     /// <summary>Ends a truncation, whether it succeeded or not.</summary>
     public void EndTruncation(LogState log)
     {
+        Action? deferred;
         lock (_lock)
         {
             Invariant.That(IsTruncating);
             Volatile.Write(ref _truncationGeneration, _truncationGeneration + 1);
             Invariant.That(_recoveryPoint <= _durableEnd && _durableEnd <= log.LogEndOffset);
+            (deferred, _afterTruncation) = (_afterTruncation, null);
         }
+
+        deferred?.Invoke();
     }
 
     private void ThrowIfFlushHasFailed(LogState log)

@@ -78,6 +78,30 @@ public sealed class RoundTests
     }
 
     [Fact]
+    public void A_flush_during_a_truncation_is_repeated_only_when_the_truncation_ends()
+    {
+        var log = _node.Create(0).Log;
+        _node.Append(0, "kept");
+        _node.Append(0, "truncated");
+        var steps = 0;
+        _node.Node.Before = _ =>
+        {
+            if (log.LogEndOffset.Value != 2)
+                return;
+            _node.Node.Before = null;
+            while (steps < 100 && _node.Loops.RunOne() is not null)
+                steps++;
+        };
+
+        log.TruncateTo(new(2));
+
+        Assert.InRange(steps, 1, 5);
+        Assert.Equal(1, log.DurableEnd.Value);
+        _node.Loops.RunAll();
+        Assert.Equal(2, log.DurableEnd.Value);
+    }
+
+    [Fact]
     public void The_journal_stays_small_under_steady_writes()
     {
         _node.Create(0);
