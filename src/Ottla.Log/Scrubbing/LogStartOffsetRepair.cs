@@ -142,7 +142,7 @@ public sealed class LogStartOffsetRepair(HostedLog hosted, LogState log)
             DamageEventKind.Found,
             $"it started at offset {previousStart}, although no records were deleted after {correctedStart}"
         );
-        LowerLogStart(correctedStart, segmentStart: correctedStart);
+        LowerLogStart(correctedStart, segmentStart: correctedStart, DamageKind.Missing);
         log.SetSuspectedEarlierStart(LogState.NoEarlierStart);
         ScheduleLogStartCheckpoint();
         log.Integrity.Report(
@@ -172,7 +172,7 @@ public sealed class LogStartOffsetRepair(HostedLog hosted, LogState log)
             return;
 
         LogMessages.PrefixMissing(log.Context.Logger, log.Folder.Path, start.Value, previousStart - 1);
-        LowerLogStart(start.Value, Math.Min(start.Value, batchStart.Value));
+        LowerLogStart(start.Value, Math.Min(start.Value, batchStart.Value), DamageKind.DeletedByRetention);
         log.Integrity.SegmentListStore!.UpdateStartFile(log.OffsetForStartFile);
         ScheduleLogStartCheckpoint();
         DamageStorage.PersistDamage(log);
@@ -210,7 +210,7 @@ public sealed class LogStartOffsetRepair(HostedLog hosted, LogState log)
     /// segment that is marked for repair.
     /// </summary>
     /// <param name="segmentStart">The placeholder's base offset, which is at most the start.</param>
-    private void LowerLogStart(long start, long segmentStart)
+    private void LowerLogStart(long start, long segmentStart, DamageKind kind)
     {
         var firstBaseOffset = log.Segments[0].BaseOffset;
         var areRecordsLocalOrRemote = start >= firstBaseOffset || log.Settings.IsTiered;
@@ -222,7 +222,7 @@ public sealed class LogStartOffsetRepair(HostedLog hosted, LogState log)
             return;
         }
 
-        var placeholder = CreatePlaceholder(segmentStart, firstBaseOffset);
+        var placeholder = CreatePlaceholder(segmentStart, firstBaseOffset, kind);
         log.LowerLocalLogStartOffset(start, placeholder);
         // The missing records may include aborted transactions. Block read_committed fetches until the index is
         // rebuilt.
@@ -244,7 +244,7 @@ public sealed class LogStartOffsetRepair(HostedLog hosted, LogState log)
         if (!isMissingData || !coversTail)
             return false;
 
-        log.SplitSegment(segment, CreatePlaceholder(offset, end));
+        log.SplitSegment(segment, CreatePlaceholder(offset, end, DamageKind.Missing));
         return true;
     }
 
@@ -253,7 +253,7 @@ public sealed class LogStartOffsetRepair(HostedLog hosted, LogState log)
     /// <summary>
     /// Creates an empty segment whose offsets are marked as missing, so that they are fetched from another replica.
     /// </summary>
-    private Segment CreatePlaceholder(long from, long to)
+    private Segment CreatePlaceholder(long from, long to, DamageKind kind)
     {
         var placeholder = new Segment(
             log.Context,
@@ -265,7 +265,7 @@ public sealed class LogStartOffsetRepair(HostedLog hosted, LogState log)
         log.Durability.MarkDirectoryDirty();
         placeholder.CreateFiles();
         placeholder.HasDurableIndexes = true;
-        placeholder.DamagedRanges = [DamagedRange.Covering(from, placeholder.End, DamageKind.Missing)];
+        placeholder.DamagedRanges = [DamagedRange.Covering(from, placeholder.End, kind)];
         return placeholder;
     }
 }

@@ -10,6 +10,9 @@ public enum DamageKind
 
     /// <summary>The segment ends before the next begins, and the log shows no sign of compaction.</summary>
     Gap,
+
+    /// <summary>The replica had deleted its first offsets on purpose, and its retention now keeps them.</summary>
+    DeletedByRetention,
 }
 
 /// <summary>

@@ -177,7 +177,12 @@ public sealed class LogIntegrity(LogState log)
         segment.DamagedRanges = [.. ranges];
         log.InvalidatePositionCache();
         foreach (var range in segment.DamagedRanges.Except(known))
-            Report(DamageEventKind.Found, range.Describe(segment.Path));
+        {
+            if (range.Kind == DamageKind.DeletedByRetention)
+                ResumePrefixCopy(range);
+            else
+                Report(DamageEventKind.Found, range.Describe(segment.Path));
+        }
     }
 
     /// <summary>
@@ -229,6 +234,14 @@ public sealed class LogIntegrity(LogState log)
         _hasOffsetGaps = false;
         _unindexedAbortRange = null;
         _segmentListStore?.DeleteList();
+    }
+
+    /// <summary>Has the range repaired without a damage event, because the disk is not at fault.</summary>
+    private void ResumePrefixCopy(DamagedRange range)
+    {
+        _wasDamaged = true;
+        LogMessages.PrefixMissing(log.Context.Logger, log.Folder.Path, range.From, range.To - 1);
+        log.Context.DamageMonitor?.RequestRepair();
     }
 
     /// <summary>

@@ -45,6 +45,7 @@ internal sealed record UnindexedAbortRange(long From, long FirstSegmentBaseOffse
 /// </summary>
 /// <remarks>
 /// The checksums of all indexes follow the last segment. Ottla 0.5.0 does not write them, and ignores them.
+/// It reads <see cref="DamageKind.DeletedByRetention"/> as missing records.
 /// </remarks>
 internal sealed record SegmentListFile(
     bool HasGaps,
