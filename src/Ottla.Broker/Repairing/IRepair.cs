@@ -27,6 +27,10 @@ internal sealed record RepairResult(string? Obstacle = null, bool CanContinueAtO
 
     /// <summary>Whether the work of the earlier attempts was discarded, so that the repair starts over.</summary>
     public bool StartsOver { get; init; }
+
+    /// <summary>Keeps the first obstacle of an attempt, which starts over if either of its parts does.</summary>
+    public RepairResult FollowedBy(RepairResult next) =>
+        Obstacle is null ? next : this with { StartsOver = StartsOver || next.StartsOver };
 }
 
 /// <summary>

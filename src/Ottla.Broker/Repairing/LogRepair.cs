@@ -126,8 +126,7 @@ internal sealed class LogRepair(RepairContext context)
                 : await patch.Run(mayGiveUpRecords: DamagedSegments.FirstOrDefault() == segment).ConfigureAwait(false);
             if (result.CanContinueAtOnce)
                 return result;
-            if (firstBlockedResult.Obstacle is null)
-                firstBlockedResult = result;
+            firstBlockedResult = firstBlockedResult.FollowedBy(result);
         }
 
         return firstBlockedResult;
@@ -188,7 +187,7 @@ internal sealed class LogRepair(RepairContext context)
         patch.WaiveProof();
         return wasProofRequired
             ? RepairResult.ContinueAtOnce
-            : new RepairResult(Obstacle: "the surviving batches do not form a valid segment");
+            : new RepairResult(Obstacle: "the surviving batches do not form a valid segment") { StartsOver = true };
     }
 
     /// <summary>Whether a replica that cannot serve a refetch now is worth waiting for.</summary>

@@ -28,12 +28,6 @@ internal sealed partial class RepairScheduler(
 )
 {
     /// <summary>
-    /// The number of consecutive failures at which a repair is reported as blocked. Earlier failures are usually caused
-    /// by a leader change or a restart, so they are retried soon and not reported.
-    /// </summary>
-    private const int FailuresUntilBlocked = 3;
-
-    /// <summary>
     /// The backoff as a multiple of the attempt's duration, so that a failing repair takes at most a tenth of the time,
     /// unless the backoff would exceed its maximum.
     /// </summary>
@@ -76,7 +70,7 @@ internal sealed partial class RepairScheduler(
                     continue;
 
                 var failure = FailureOf(partition);
-                var isBlocked = failure is { Count: >= FailuresUntilBlocked, HasResumed: false };
+                var isBlocked = failure is { Failures.IsBlocked: true };
                 var obstacle = isBlocked ? failure!.Obstacle : null;
                 foreach (var fault in repair.FaultsOf(partition, obstacle))
                     yield return new UnrepairedDamageReport(partition.Name, fault, isBlocked);
@@ -252,16 +246,12 @@ internal sealed partial class RepairScheduler(
         return result.CanContinueAtOnce;
     }
 
-    /// <summary>
-    /// If the repair has started over, a pause keeps the count of failures. Otherwise, a copy that takes several
-    /// attempts and always fails in the last one would never be reported.
-    /// </summary>
     private void RecordProgress(Partition partition, bool isPaused)
     {
         lock (_lock)
         {
-            if (_failures.Remove(partition, out var failure) && isPaused && failure.StartsOver)
-                _failures[partition] = failure with { HasResumed = true };
+            if (_failures.Remove(partition, out var failure) && isPaused)
+                _failures[partition] = failure with { Failures = failure.Failures.AfterProgress() };
         }
     }
 
@@ -273,12 +263,12 @@ internal sealed partial class RepairScheduler(
         {
             // The earlier failures are read only now, because an operator may have cleared them during the attempt.
             var last = _failures.GetValueOrDefault(partition);
-            var count = (last?.Count ?? 0) + 1;
-            var backoffMs = BackoffMsAfter(count, attemptMs: nowMs - startedMs);
-            _failures[partition] = new Failure(obstacle, count, NotBeforeMs: nowMs + backoffMs, epoch, startsOver);
+            var failures = (last?.Failures ?? default).AfterFailure(startsOver);
+            var backoffMs = BackoffMsAfter(failures, attemptMs: nowMs - startedMs);
+            _failures[partition] = new Failure(obstacle, failures, NotBeforeMs: nowMs + backoffMs, epoch);
 
-            var becomesBlocked = count == FailuresUntilBlocked;
-            var isBlockedForNewReason = count > FailuresUntilBlocked && obstacle != last!.Obstacle;
+            var becomesBlocked = failures.Count == RepairFailures.UntilBlocked;
+            var isBlockedForNewReason = failures.IsBlocked && obstacle != last!.Obstacle;
             shouldLog = becomesBlocked || isBlockedForNewReason;
         }
 
@@ -286,10 +276,10 @@ internal sealed partial class RepairScheduler(
             LogBlocked(host.Logs.CreateLogger("Repair"), fault.Describe());
     }
 
-    private static long BackoffMsAfter(int failureCount, long attemptMs) =>
-        failureCount < FailuresUntilBlocked
-            ? EarlyRetryMs
-            : Math.Clamp(BackoffFactor * attemptMs, BlockedBackoffMsMin, BlockedBackoffMsMax);
+    private static long BackoffMsAfter(RepairFailures failures, long attemptMs) =>
+        failures.IsBlocked
+            ? Math.Clamp(BackoffFactor * attemptMs, BlockedBackoffMsMin, BlockedBackoffMsMax)
+            : EarlyRetryMs;
 
     private Failure? FailureOf(Partition partition)
     {
@@ -306,12 +296,8 @@ internal sealed partial class RepairScheduler(
         public bool IsWorthAwaiting => !Outcome.IsCompleted && Hosted?.Directory.IsStalled != true;
     }
 
-    /// <summary>The consecutive failed attempts of one partition, with the obstacle of the latest.</summary>
+    /// <summary>The failed attempts of one partition, with the obstacle of the latest.</summary>
     /// <param name="NotBeforeMs">When the backoff ends.</param>
     /// <param name="Epoch">The leader epoch of the latest attempt. A new leader epoch ends the backoff early.</param>
-    private sealed record Failure(string Obstacle, int Count, long NotBeforeMs, LeaderEpoch Epoch, bool StartsOver)
-    {
-        /// <summary>Whether the repair has made progress since, and has only paused.</summary>
-        public bool HasResumed { get; init; }
-    }
+    private sealed record Failure(string Obstacle, RepairFailures Failures, long NotBeforeMs, LeaderEpoch Epoch);
 }
