@@ -43,6 +43,9 @@ public static partial class LogMessages
     )]
     public static partial void FileSetAside(ILogger logger, string directory, string file, string problem);
 
+    [LoggerMessage(3013, LogLevel.Warning, "{Directory}: rebuilt {File} from the log, because {Mismatch}.")]
+    public static partial void FileRebuilt(ILogger logger, string directory, string file, string mismatch);
+
     [LoggerMessage(
         3005,
         LogLevel.Warning,

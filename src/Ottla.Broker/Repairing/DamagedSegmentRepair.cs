@@ -1,5 +1,6 @@
 using Ottla.Broker.Replication;
 using Ottla.Log.Directories;
+using Ottla.Log.Segments;
 using Ottla.Metadata.Control;
 using Ottla.Protocol.Extensions;
 using Ottla.Runtime;
@@ -42,12 +43,14 @@ internal sealed class DamagedSegmentRepair(
     public IEnumerable<BrokerStatus.LogFault> FaultsOf(Partition partition, string? obstacle)
     {
         var segments = partition.Log?.State.Segments ?? [];
-        var descriptions = segments.SelectMany(segment =>
-            segment.DamagedRanges.Select(range => range.Describe(segment.Path))
+        var faults =
+            from segment in segments
+            from range in segment.DamagedRanges
+            let kind = range.Kind == DamageKind.DeletedByRetention ? LogFaultKind.CopiesPrefix : LogFaultKind.Damaged
+            select IRepair.FaultOf(partition, kind, range.Describe(segment.Path), obstacle);
+        return faults.DefaultIfEmpty(
+            IRepair.FaultOf(partition, LogFaultKind.Damaged, "a transaction index is incomplete", obstacle)
         );
-        return descriptions
-            .DefaultIfEmpty("a transaction index is incomplete")
-            .Select(description => IRepair.FaultOf(partition, LogFaultKind.Damaged, description, obstacle));
     }
 
     public async Task<RepairResult> Run(Partition partition, HostedLog hosted, EventLoop disk)

@@ -129,6 +129,7 @@ public sealed class BrokerRules(ClusterSnapshot cluster)
                 LogFaultKind.Damaged => "Check the broker's disk, and look for further damage.",
                 LogFaultKind.AwaitsBetterLog or LogFaultKind.CopiesBetterLog =>
                     "Keep the broker with the better log running, and accept no loss.",
+                LogFaultKind.CopiesPrefix => "Keep the other replicas running until the copy has ended.",
                 LogFaultKind.AwaitsReplicas =>
                     "Start the brokers that it waits for, and accept the loss only if they are gone for good.",
                 _ => "Run the doctor of that broker's release for a remedy.",

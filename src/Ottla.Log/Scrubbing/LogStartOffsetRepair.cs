@@ -244,7 +244,8 @@ public sealed class LogStartOffsetRepair(HostedLog hosted, LogState log)
         if (!isMissingData || !coversTail)
             return false;
 
-        log.SplitSegment(segment, CreatePlaceholder(offset, end, DamageKind.Missing));
+        var kind = lastDamage.Kind == DamageKind.Gap ? DamageKind.Missing : lastDamage.Kind;
+        log.SplitSegment(segment, CreatePlaceholder(offset, end, kind));
         return true;
     }
 

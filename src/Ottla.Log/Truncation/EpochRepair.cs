@@ -88,7 +88,7 @@ public static class EpochRepair
     {
         if (FindRepair(log, offsets) is not var (mismatch, rebuilt))
             return false;
-        LogMessages.FileSetAside(log.Context.Logger, log.Folder.Path, LeaderEpochCheckpoint.FileName, mismatch);
+        LogMessages.FileRebuilt(log.Context.Logger, log.Folder.Path, LeaderEpochCheckpoint.FileName, mismatch);
         log.Epochs.ReplaceEntries(rebuilt.Entries);
         log.Epochs.Save(log.Context, log.Folder, durable: true);
         return true;

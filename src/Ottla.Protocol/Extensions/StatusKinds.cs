@@ -47,6 +47,9 @@ public enum LogFaultKind
 
     /// <summary>The controller cannot hand the leadership over, so the elected replica copies a better log.</summary>
     CopiesBetterLog,
+
+    /// <summary>The replica copies back its first offsets, which it had deleted under a shorter retention.</summary>
+    CopiesPrefix,
 }
 
 public enum DamageEventKind

@@ -40,6 +40,8 @@ public static class StatusText
                 + $"{fault.Obstacle ?? "It is being compared with the other replicas"}.",
             LogFaultKind.CopiesBetterLog =>
                 $"{partition} is unavailable until it has copied the better log of broker {fault.Donor}.",
+            LogFaultKind.CopiesPrefix => $"{partition} lacks old records that its retention now keeps{cause}. "
+                + (fault.Obstacle is null ? "They are being copied." : $"They cannot be copied yet: {fault.Obstacle}."),
             _ => $"{partition} is unavailable{cause}.",
         };
     }

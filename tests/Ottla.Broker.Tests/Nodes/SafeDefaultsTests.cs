@@ -127,23 +127,10 @@ public sealed class SafeDefaultsTests
     [Fact]
     public async Task A_follower_copies_back_what_its_shorter_retention_has_deleted()
     {
-        await using var cluster = await TestCluster.Start(
-            _roles[..3],
-            ("log.segment.bytes", $"{1 << 20}"),
-            ("log.retention.check.interval.ms", "50"),
-            ("log.initial.task.delay.ms", "0")
-        );
-        using var leader = await cluster.Connect(2);
+        await using var cluster = await StartWithSmallSegments();
         using var follower = await cluster.Connect(3);
-        var topic = await leader.CreateTopicOn("t", [2, 3]);
-        for (var i = 0; i < 3; i++)
-            await TestWait.Until(
-                () => leader.Produce(topic, Batch.OfBytes(600_000)),
-                result => result.ErrorCode == ErrorCode.None
-            );
+        var topic = await FillAndShortenFollower(cluster, follower);
 
-        await follower.SetConfig(BrokerResource, "3", "log.retention.bytes", "1");
-        await TestWait.Until(() => follower.Fetch(topic, 1), result => result.ErrorCode == ErrorCode.OffsetOutOfRange);
         await follower.SetConfig(BrokerResource, "3", "log.retention.bytes", "-1");
         await TestWait.Until(() => follower.Fetch(topic, 0), result => result.Records.Length > 0);
 
@@ -153,5 +140,49 @@ public sealed class SafeDefaultsTests
             () => follower.Fetch(topic, 0),
             result => result is { LogStartOffset: 0, Records.Length: > 0 }
         );
+    }
+
+    [Fact, Long]
+    public async Task A_blocked_copy_of_what_retention_has_deleted_blames_no_file()
+    {
+        await using var cluster = await StartWithSmallSegments();
+        using var follower = await cluster.Connect(3);
+        var topic = await FillAndShortenFollower(cluster, follower);
+        var disk = cluster.DiskOf(3);
+        disk.CapacityBytes = disk.UsedBytes + 500_000;
+
+        await follower.SetConfig(BrokerResource, "3", "log.retention.bytes", "-1");
+        await TestWait.Until(() => cluster.Warnings().Contains("too little free space"));
+        disk.CapacityBytes += 10_000_000;
+        await TestWait.Until(() => follower.Fetch(topic, 0), result => result.Records.Length > 0);
+        await TestWait.Until(() => cluster.Warnings().Contains("t-0 was repaired"));
+
+        Assert.Contains("t-0 lacks old records that its retention now keeps: offsets 0 to ", cluster.Warnings());
+        Assert.DoesNotContain("damaged", cluster.Warnings());
+        Assert.DoesNotContain("cannot read", cluster.Warnings());
+    }
+
+    private static Task<TestCluster> StartWithSmallSegments() =>
+        TestCluster.Start(
+            _roles[..3],
+            ("log.segment.bytes", $"{1 << 20}"),
+            ("log.retention.check.interval.ms", "50"),
+            ("log.initial.task.delay.ms", "0")
+        );
+
+    /// <summary>Fills a topic that broker 2 leads, and has broker 3 delete its first offsets.</summary>
+    private static async Task<Topic> FillAndShortenFollower(TestCluster cluster, WireClient follower)
+    {
+        using var leader = await cluster.Connect(2);
+        var topic = await leader.CreateTopicOn("t", [2, 3]);
+        for (var i = 0; i < 3; i++)
+            await TestWait.Until(
+                () => leader.Produce(topic, Batch.OfBytes(600_000)),
+                result => result.ErrorCode == ErrorCode.None
+            );
+
+        await follower.SetConfig(BrokerResource, "3", "log.retention.bytes", "1");
+        await TestWait.Until(() => follower.Fetch(topic, 1), result => result.ErrorCode == ErrorCode.OffsetOutOfRange);
+        return topic;
     }
 }

@@ -1,4 +1,5 @@
 using Ottla.Log.Importing;
+using Ottla.Log.Retention;
 using Ottla.Log.Scrubbing;
 using Ottla.Log.State;
 using Ottla.Protocol.Extensions;
@@ -137,6 +138,22 @@ public sealed class SettledLossTests
             (_replica.Log.LogStartOffset.Value, _replica.Log.LocalLogStartOffset.Value)
         );
         Assert.Equal(copiedEnd < 5 ? [(3, 5)] : [], _replica.Damage);
+    }
+
+    [Fact]
+    public void The_rest_of_a_prefix_that_remote_storage_has_in_part_is_no_damage()
+    {
+        LogRetention.DeleteOldest(_replica.Log.State, 1, areInRemoteStorage: false);
+        Start.RestorePrefix(Offset.Zero, Offset.Zero, _replica.Log.Settings);
+        _replica.Node.Settings = _replica.Node.Settings with { IsTiered = true };
+        _replica.Restart(isClean: true);
+        _replica.Log.State.RemoteCopies = new CopiedUpTo(3);
+
+        Assert.True(Start.TryLeaveToRemoteStorage(_replica.Log.State.Segments[0]));
+        _replica.Restart(isClean: true);
+
+        Assert.Equal([(3, 5)], _replica.Damage);
+        Assert.Equal(0, _replica.Directories.DamageMonitor.CountOf(DamageEventKind.Found));
     }
 
     [Fact]
