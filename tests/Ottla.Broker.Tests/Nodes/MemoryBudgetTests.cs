@@ -56,6 +56,7 @@ public sealed class MemoryBudgetTests
         using var third = await node.Connect();
         using var producer = await node.Connect();
         var topic = await producer.CreateTopic("wide");
+        await TestWait.Until(() => producer.Fetch(topic, 0), result => result.ErrorCode == ErrorCode.None);
         var fetch = TopicClient.FetchOf(topic, offset: 0, waitMs: 600_000);
         for (var partition = 1; partition < Partitions; partition++)
             fetch.Topics[0].Partitions.Add(new() { Partition = partition });
